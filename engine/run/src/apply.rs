@@ -63,6 +63,7 @@ impl Run {
         Box::pin(self.run_playbooks(paths))
     }
 
+    /// Checks all plays, resumes or takes over an earlier run if requested, then runs each play.
     async fn run_playbooks(self: &Arc<Run>, paths: &[PathBuf]) -> Result<(), Vec<Diagnostic>> {
         // Load everything before running anything, so that all errors are reported at once.
         let graphs = self.graphs(paths);

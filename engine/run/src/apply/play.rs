@@ -256,6 +256,7 @@ fn count_failed(run: &Run, hosts: &[String]) -> usize {
         .count()
 }
 
+/// Builds the graph of these steps and hosts, and runs it to completion.
 async fn walk_steps(run: &Arc<Run>, batch: &Arc<Batch>, steps: Steps, hosts: dag::Hosts) {
     let (shared_run, shared_batch) = (run.clone(), batch.clone());
     // Steps that act on the controller for several hosts run in host order as far as possible.

@@ -91,6 +91,7 @@ pub fn compare(base: File, head: File, directories: (&str, &str)) -> io::Result<
     Ok(comparison)
 }
 
+/// Adds a host's difference to the planned task that it belongs to, creating that task if needed.
 fn add_difference(
     tasks: &mut IndexMap<TaskKey, (usize, PlannedTask)>,
     host: &str,
@@ -133,6 +134,7 @@ fn empty_row(verdict: &Verdict) -> Row {
     Row { status, changed, failed, reason, delegate: None, changes: Vec::new() }
 }
 
+/// Returns the warning for a new or changed handler that no change triggers.
 fn describe_idle_handler(handler: &Difference) -> String {
     let (origin, change) = (&handler.declaration.origin, &handler.change);
     let resource = format!("{} {}", change.kind, change.name.lines().next().unwrap_or_default());

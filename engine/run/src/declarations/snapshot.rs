@@ -96,6 +96,8 @@ impl Observation {
     }
 }
 
+/// Converts recorded JSON to a value. Omitted entries become unknown values, which `query` and
+/// their `path` identify.
 fn restore(json: &Json, query: &str, path: &str) -> Value {
     match json {
         Json::String(text) if text == OMITTED => {

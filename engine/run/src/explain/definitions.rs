@@ -60,6 +60,7 @@ impl Candidate {
         Candidate { binding, ..self.clone() }
     }
 
+    /// Returns the unrendered value of the definition, if it has one to show.
     fn written(&self) -> Option<Value> {
         match &self.binding {
             _ if !self.has_path || self.origin == Origin::Magic => None,

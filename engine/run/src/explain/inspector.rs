@@ -321,6 +321,7 @@ impl Inspector {
         directory.clone_into(&mut lock(&self.playbook_dir));
     }
 
+    /// Returns the play, task and loop item in which a result was observed.
     fn viewpoint(&self, visit: &TaskVisit<'_>) -> Option<Viewpoint> {
         Some(Viewpoint {
             play: visit.scope.play.as_ref()?.name.clone(),

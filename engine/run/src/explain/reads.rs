@@ -88,14 +88,17 @@ impl Scope for RecordingScope {
         self.inner.is_written(text)
     }
 
+    /// Records a secret that a template has used.
     fn hear(&self, secret: &Value) {
         self.inner.hear(secret);
     }
 
+    /// Returns what may have set an otherwise undefined variable.
     fn open(&self, name: &str) -> Option<String> {
         self.inner.open(name)
     }
 
+    /// Returns true if the host's earlier steps have finished.
     fn is_over(&self) -> bool {
         self.inner.is_over()
     }

@@ -135,6 +135,7 @@ impl Explainer<'_> {
         )
     }
 
+    /// Explains one variable: its value, its definitions and, recursively, the variables it reads.
     fn explain(&mut self, position: Position<'_>, reference: &Reference) -> Variable {
         let scope = reference_scope(position.root, reference);
         let is_masked = position.is_masked

@@ -369,7 +369,8 @@ impl<'a> PlayExpander<'a> {
         self.expand_items(items, context, true)
     }
 
-    /// Expands tasks and blocks into steps. If `filter_by_tags` is true, omits those excluded by tags.
+    /// Expands tasks and blocks into steps. If `filter_by_tags` is true, omits those excluded by
+    /// tags.
     fn expand_items(&mut self, items: &[Item], context: &Context, filter_by_tags: bool) -> Result<()> {
         for item in items {
             match item {

@@ -186,6 +186,7 @@ impl Scope for PartlyKnownFacts {
     fn search_path(&self, _kind: &str) -> Vec<std::path::PathBuf> {
         Vec::new()
     }
+    /// Returns what may have reported a missing fact, as a clause for messages.
     fn open(&self, _name: &str) -> Option<String> {
         Some(self.uncertain_origin.clone())
     }

@@ -59,6 +59,7 @@ impl Prediction {
             || read(&self.includes).iter().any(|prefix| path.starts_with(prefix))
     }
 
+    /// Marks a variable as dependent on `ansible_check_mode`.
     pub(crate) fn add_variable(&self, name: &str) {
         write(&self.variables).insert(name.to_owned());
     }
@@ -71,10 +72,12 @@ impl Prediction {
         }
     }
 
+    /// Marks all handlers as dependent on `ansible_check_mode`.
     pub(crate) fn add_handlers(&self) {
         self.handlers.store(true, Ordering::Relaxed);
     }
 
+    /// Marks all remaining tasks as dependent on `ansible_check_mode`.
     pub(crate) fn add_all_later_tasks(&self) {
         self.all_later_tasks.store(true, Ordering::Relaxed);
     }

@@ -322,7 +322,7 @@ impl Levels {
     }
 
     /// Passes to `visit` the values of `name` in precedence levels 11 to 2: facts, inventory, role
-    /// defaults. With `for_connection`, facts come last.
+    /// defaults. In a scope for connection settings (`as_told`), facts come last.
     fn visit_host_and_defaults(&self, name: &str, visit: &mut LevelVisitor<'_>) -> ControlFlow<()> {
         if !self.as_told {
             self.visit_facts(name, visit)?;
@@ -455,18 +455,22 @@ impl Scope for Levels {
             || self.host.as_ref().is_some_and(|host| read(&host.no_log_variables).contains(name))
     }
 
+    /// Returns true if the user wrote this string, so that it may be evaluated as code.
     fn is_written(&self, text: &str) -> bool {
         self.fleet.is_written(text, self.host.as_deref())
     }
 
+    /// Records a secret that a template has used, so that it can be redacted from messages.
     fn hear(&self, secret: &Value) {
         lock(&self.secrets).insert(secret.clone());
     }
 
+    /// Returns what may have set an otherwise undefined variable, as a clause for messages.
     fn open(&self, name: &str) -> Option<String> {
         read(&self.host.as_ref()?.open).uncertain_origin(name).cloned()
     }
 
+    /// Returns the variable's version number for the template cache, or `None` to prevent caching.
     fn age(&self, name: &str) -> Option<u64> {
         // A cached rendering would hide from the plan that the variable was read.
         let is_tracked = self
@@ -493,6 +497,8 @@ impl Scope for Levels {
         })
     }
 
+    /// Returns true if the host's earlier steps have finished. Otherwise invalidates this
+    /// speculative evaluation.
     fn is_over(&self) -> bool {
         self.pending.as_ref().is_none_or(|pending| pending.require_settled())
     }

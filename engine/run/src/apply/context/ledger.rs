@@ -7,7 +7,7 @@ use protocol::value::Value;
 use transport::Connection;
 
 impl TaskContext<'_> {
-    /// Records that this run provides no information about the task's resources.
+    /// Records that this run does not know the task's resources, so that they are not pruned.
     pub(crate) fn note_unevaluated(&self) {
         if self.run.tracks_skipped_tasks() && !self.name.handler {
             self.run.progress.pass(self.host, self.task, &self.name.name, &self.name.place);

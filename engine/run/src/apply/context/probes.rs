@@ -19,6 +19,7 @@ pub(crate) struct Probe<'a> {
 }
 
 impl Probes {
+    /// Counts a new read-only request as sent and unanswered.
     pub(crate) fn begin(&self) -> Probe<'_> {
         self.any_sent.store(true, Ordering::Relaxed);
         self.unanswered.fetch_add(1, Ordering::Relaxed);
@@ -40,6 +41,7 @@ impl Probes {
 }
 
 impl Probe<'_> {
+    /// Records that the agent did not refuse the request.
     pub(crate) fn pass(mut self) {
         self.has_passed = true;
     }

@@ -129,6 +129,7 @@ impl Run {
         gaps
     }
 
+    /// Asks the agent of each user to compare the host with that user's ledger.
     async fn read_host_drift(
         &self,
         ledgers: HostLedgers,
@@ -209,6 +210,7 @@ impl Run {
         unchecked_tasks
     }
 
+    /// Reports the drift of one recorded task as a task result. A failed comparison fails the host.
     fn report_task_drift(&self, host: &str, drift: TaskDrift, redactor: &Redactor) {
         let TaskDrift { task, project, applied, changes, failure, .. } = drift;
         let applied = applied

@@ -29,6 +29,7 @@ pub struct HostLedgers {
 }
 
 impl HostLedgers {
+    /// Returns true if root has a ledger on the host that could not be read.
     pub(super) fn lacks_root(&self) -> bool {
         self.users.iter().all(|user| user.content.roots)
     }
@@ -123,6 +124,7 @@ impl Run {
         Ok(ledgers)
     }
 
+    /// Reads the ledger of a login, and adds it unless that user's ledger is already listed.
     async fn add_ledger(&self, ledgers: &mut HostLedgers, login: Login) -> Result<()> {
         let permit = self.limits.forks.acquire().await;
         let content = self.remotes.ledger(&login.0, login.1.as_ref()).await?;

@@ -98,6 +98,8 @@ impl Run {
 }
 
 impl HostPrune<'_> {
+    /// Removes the host's orphans (resources that are no longer declared), if its rules and the
+    /// removal limit allow that.
     async fn remove_all(&mut self, ledgers: &[LedgerOrphans]) {
         let protection = match self.check_rules() {
             Ok(protection) => protection,
@@ -262,6 +264,7 @@ impl HostPrune<'_> {
         can_continue
     }
 
+    /// Asks the agent to remove these undeclared resources, subject to the reviewed plan, if any.
     async fn send(
         &self,
         ledger: &LedgerOrphans,
@@ -305,6 +308,8 @@ impl HostPrune<'_> {
             .await
     }
 
+    /// Converts the response to a removal into a redacted result. Also records the resources that
+    /// the host kept, and notifies the handlers of those that it removed.
     fn build_task_result(
         &mut self,
         ledger: &LedgerOrphans,
@@ -345,12 +350,14 @@ impl HostPrune<'_> {
         }
     }
 
+    /// Records why an undeclared resource is not removed. An empty reason is not reported.
     fn record_kept(&mut self, redactor: &Redactor, orphan: &Orphan, reason: &str) {
         if !reason.is_empty() {
             self.kept.entry(redactor.text(reason)).or_default().push(orphan.label.clone());
         }
     }
 
+    /// Reports the removals collected for a task, unless it succeeded without changes.
     fn report_task(&self, task: &mut TaskRemovals, result: TaskResult) {
         let changes = std::mem::take(&mut task.changes);
         if !changes.is_empty() || result.status != Status::Ok {

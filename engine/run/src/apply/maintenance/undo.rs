@@ -64,6 +64,8 @@ impl Run {
         Box::pin(self.run_undo(playbooks))
     }
 
+    /// Reads the hosts' undo data, selects the runs to revert, and reverts them on all hosts
+    /// concurrently.
     async fn run_undo(&self, playbooks: &[PathBuf]) -> Result<(), Vec<Diagnostic>> {
         let Some(undo) = self.more_settings.undo.scope.as_deref() else { return Ok(()) };
         for playbook in playbooks {
@@ -142,6 +144,7 @@ impl Run {
 }
 
 impl<'a> HostUndo<'a> {
+    /// Runs the undo steps on the host, in dependency order.
     async fn perform_steps(&mut self) {
         for (label, reason) in self.history.irreversible_changes(self.runs) {
             self.remains.entry(reason).or_default().insert(label);
@@ -171,6 +174,7 @@ impl<'a> HostUndo<'a> {
         self.perform_for_all("remove new packages", packages).await;
     }
 
+    /// Runs one undo step as each user who has changes to revert.
     async fn perform_for_all(&mut self, name: &str, step: UndoStep) {
         let mut requests: Vec<(&Login, UndoStep)> = Vec::new();
         for (_, login) in &self.logins {
@@ -226,6 +230,7 @@ impl<'a> HostUndo<'a> {
         report_result(run, task, &history.host, result);
     }
 
+    /// Sends one undo step to a user's agent, subject to the reviewed plan, if any.
     async fn send(&self, task: &TaskName, login: &Login, step: UndoStep) -> Result<Response> {
         let (run, host, (connection, user)) = (self.run, &self.history.host, login);
         let project = run.settings.project.clone().unwrap_or_default();
@@ -250,6 +255,8 @@ impl<'a> HostUndo<'a> {
         reviewer.supervise(id, response, || async { true }).await
     }
 
+    /// Converts the response to an undo step into a result. Also records what was not undone, and
+    /// which users are still to be removed.
     fn build_task_result(
         &mut self,
         task: &TaskName,

@@ -150,17 +150,22 @@ pub(crate) async fn send_with_journal_step(
         module: module.to_string(),
         args: args.into_iter().map(|(k, v)| (k, v.revealed())).collect(),
         live,
+        // Check mode sees the real host, not the changes that earlier tasks have planned.
         fresh: !live && (ctx.run.live || ctx.run.settings.forgetful),
         declarer: stable_task_id(ctx.host, &ctx.name.name, module, &ctx.name.place),
+        // Nothing has changed yet, so a failure would also occur in the apply.
         first: !ctx.run.live && ctx.run.progress.is_at_start(),
+        // A `check_mode: false` task really runs during a plan.
         aside: live && !ctx.run.live,
         looks: is_read_only,
         environment,
         folder: working_directory(ctx, target),
         timeout,
+        // The handlers that the host records as pending before its first change.
         owes: if live { ctx.handlers_to_record(scope, step.step().is_some()) } else { Vec::new() },
         record,
         secret,
+        // Nothing reads the return values, so the agent may omit expensive ones.
         unseen: ctx.task.register.is_none()
             && !ctx.task.reads_own_results
             && !ctx.run.observer.is_curious(),

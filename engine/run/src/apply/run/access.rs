@@ -151,6 +151,8 @@ impl Run {
         !lock(&self.access_changes.unchecked).is_empty()
     }
 
+    /// Checks new logins on every host with unchecked access changes, and returns all lockouts as
+    /// errors. If `may_open_port` is true, a firewall that blocks SSH is opened.
     async fn check_access(&self, may_open_port: bool) -> Result<(), Vec<Diagnostic>> {
         let mut lockouts = self.access_changes.lockouts.lock().await;
         let early_checks = std::mem::take(&mut *lock(&self.access_changes.early));

@@ -121,6 +121,7 @@ impl Turns {
         Some(Ticket { turns: self.clone(), turn: state.by_first_node[index].1.clone() })
     }
 
+    /// Lets the earliest unfinished step take effect, and wakes the hosts that wait for it.
     fn open_first(&self, state: &State) {
         if let Some((_, turn)) = state.unfinished.first_key_value()
             && turn.changes_when_opened.set(self.changes.load(Ordering::SeqCst)).is_ok()
@@ -140,6 +141,7 @@ impl Ticket {
         self.turn.changes_when_opened.get().is_some()
     }
 
+    /// Waits until every host has finished all earlier steps.
     pub(crate) async fn wait_until_open(&self) {
         // Created before the check, so that no notification is missed.
         let opened = self.turn.opened.notified();

@@ -172,7 +172,8 @@ impl QueueSlot {
         }
     }
 
-    /// Returns true if the step has to wait for its turn, and must not change anything yet.
+    /// Returns true if the step must not change anything yet, because some host has not finished
+    /// the earlier steps.
     pub(crate) fn is_before_turn(&self) -> bool {
         self.ticket
             .as_ref()

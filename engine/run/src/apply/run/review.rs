@@ -110,8 +110,8 @@ impl Reviewer<'_> {
     }
 
     /// Awaits the `response` to request `id`, and meanwhile approves or refuses the changes that
-    /// its agent submits. `wait_for_start` must wait until the host's earlier tasks have finished, and
-    /// return false if the task was rolled back.
+    /// its agent submits. `wait_for_start` must wait until the host's earlier tasks have finished,
+    /// and return false if the task was rolled back.
     pub(crate) async fn supervise<T, F>(
         &self,
         id: u64,

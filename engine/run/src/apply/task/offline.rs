@@ -162,12 +162,15 @@ pub(super) fn result_label(ctx: &TaskContext<'_>, first: usize) -> String {
     builder.finish().described_as(&format!("the result of `{}`", ctx.name.name)).label()
 }
 
+/// Returns an unknown outcome. If the playbook reads it, it is labelled with a digest of the task's
+/// declarations from index `first` on.
 fn unknown_outcome(ctx: &TaskContext<'_>, changed: Changed, first: usize) -> TaskOutcome {
     let is_result_read = ctx.task.registered_names().next().is_some() || ctx.task.reads_own_results;
     let label = if is_result_read { result_label(ctx, first) } else { String::new() };
     TaskOutcome { changed, message: None, ..TaskOutcome::unknown(&label, String::new()) }
 }
 
+/// Converts a result from a snapshot to an outcome, applying `changed_when` and `failed_when`.
 fn recorded_outcome(
     ctx: &TaskContext<'_>,
     scope: &HostScope,

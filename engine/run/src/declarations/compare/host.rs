@@ -126,6 +126,7 @@ fn add_outdated_probes(
     Ok(())
 }
 
+/// Returns true if the read-only task `probe` appears to read the resource that has changed.
 fn inspects(probe: &Declaration, difference: &Difference) -> bool {
     let (kind, name) = (difference.change.kind.as_str(), difference.change.name.as_str());
     let names = [name, difference.declaration.name.as_str()];

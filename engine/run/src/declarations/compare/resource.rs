@@ -132,6 +132,8 @@ impl Combined {
             && first.error.is_some() == other.error.is_some()
     }
 
+    /// Returns true if `next` can be merged into this group: it applies under the same conditions,
+    /// and either contradicts none of its attributes or repeats the same handler.
     fn can_absorb(&self, next: &Declaration) -> bool {
         let agrees = |new: &Attribute| self.attribute(&new.name).is_none() || self.has(new);
         // A handler is evaluated once for each flush.
@@ -235,6 +237,7 @@ impl Combined {
         self.0.iter().flat_map(|(_, part)| &part.causes)
     }
 
+    /// Decides whether the change from `old` is known, unknown or a failure.
     fn verdict(&self, old: Option<&Combined>) -> Verdict {
         let (new, before) = (self.first(), old.map(Combined::first));
         if let Some(error) = &new.error {

@@ -46,6 +46,7 @@ fn has_secret(option: &Value) -> bool {
             .is_some_and(|suboptions| suboptions.values().any(has_secret))
 }
 
+/// Appends the values and defaults of `no_log` options and suboptions to `secrets`.
 fn collect_secrets(options: &Map, provided: &Map, secrets: &mut Vec<Value>) {
     for (name, option) in options.iter().filter(|(_, option)| has_secret(option)) {
         let names = aliases(option).into_iter().chain([name.to_string()]);

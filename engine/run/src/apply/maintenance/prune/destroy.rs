@@ -122,6 +122,7 @@ impl Run {
         Ok(waves.into_values().rev().collect())
     }
 
+    /// Adds a hint to the last error that `--project` works without a playbook.
     fn suggest_project(&self, mut errors: Vec<Diagnostic>) -> Vec<Diagnostic> {
         if let Some((error, project)) = errors.last_mut().zip(self.settings.project.as_deref()) {
             error.hints.push(format!(

@@ -25,6 +25,7 @@ pub(super) struct Notifications {
 }
 
 impl Notifications {
+    /// Takes the run's finished batches and indexes them by host.
     pub(super) fn of(run: &Run) -> Notifications {
         let batches = std::mem::take(&mut *lock(&run.finished_batches));
         let mut batches_by_host: HashMap<String, Vec<usize>> = HashMap::default();

@@ -58,6 +58,8 @@ impl Run {
         })
     }
 
+    /// Returns the orphans (resources that are no longer declared) in each of a host's ledgers,
+    /// except those that tasks of another user still need.
     pub(super) async fn search_ledgers(
         &self,
         host: &str,
@@ -118,6 +120,7 @@ impl Run {
         Ok(results)
     }
 
+    /// Compares the run's report with the ledger of each user that the project has used on a host.
     async fn inspect_ledgers(
         &self,
         host: &str,

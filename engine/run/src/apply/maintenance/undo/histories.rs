@@ -112,6 +112,7 @@ impl HostHistory {
         users.map(|(login, user_history)| (user_history.user.as_str(), login)).collect()
     }
 
+    /// Returns true if the latest run, ignoring applies that did nothing, is an unfinished undo.
     pub(super) fn ends_with_unfinished_undo(&self) -> bool {
         let significant = self.runs_with_undo_data().filter(|run| run.is_undo || run.is_significant());
         significant.max_by_key(|run| run.started).is_some_and(StoredRun::is_unfinished_undo)

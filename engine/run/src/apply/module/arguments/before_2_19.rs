@@ -128,6 +128,7 @@ fn needs_string(module: &str, argument: &str, args: &Map) -> bool {
     }
 }
 
+/// Returns true if the module declares this argument as a list.
 fn takes_list(module: &str, name: &str) -> bool {
     let declared =
         modules::registry::find(module).map(|module| (module.arguments)()).unwrap_or_default();

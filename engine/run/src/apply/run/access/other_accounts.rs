@@ -102,8 +102,8 @@ impl Run {
         Vec::new()
     }
 
-    /// Uses the running agent, because the run may have taken away the sudo rights that a new
-    /// session would need.
+    /// Returns the output of `LIST_ACCOUNTS`. Uses the running agent, because the run may have
+    /// taken away the sudo rights that a new session would need.
     async fn list_accounts(
         &self,
         connection: &Connection,
@@ -121,6 +121,7 @@ impl Run {
         Ok(response.returns.get("stdout").map(|text| text.reveal().to_string()).unwrap_or_default())
     }
 
+    /// Returns true if the account accepts a login over this connection and can become root.
     async fn is_administrator(
         &self,
         connection: &Connection,

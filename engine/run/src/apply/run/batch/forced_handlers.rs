@@ -32,6 +32,7 @@ impl ForcedHandlers {
         };
     }
 
+    /// Prevents further forced handlers on a host whose handler failed in an implicit flush.
     pub(crate) fn record_handler_failure(&self, host: &str) {
         if let Some(state @ (State::ImplicitFlush | State::Forced)) = lock(&self.0).get_mut(host) {
             *state = State::Finished;

@@ -148,6 +148,7 @@ impl HandlerTable {
         })
     }
 
+    /// Indexes the newly added handlers by name, definition and `listen` topic.
     fn index(&mut self, render_name: RenderName<'_>) {
         for number in std::mem::take(&mut self.unindexed) {
             self.index_name(number, render_name);
@@ -167,6 +168,7 @@ impl HandlerTable {
         }
     }
 
+    /// Renders and indexes a handler's name. If rendering fails, queues it for another attempt.
     fn index_name(&mut self, number: usize, render_name: RenderName<'_>) {
         let entry = &mut self.entries[number];
         entry.name = render_name(&entry.step);

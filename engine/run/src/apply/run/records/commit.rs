@@ -65,6 +65,7 @@ impl CommitProbe {
     }
 }
 
+/// Runs `git status` in a repository. Returns `None` if git fails.
 fn status(root: &Path) -> Option<Status> {
     let mut git = Command::new("git");
     git.args([

@@ -43,6 +43,7 @@ impl DeclaredTasks {
         self.0.add_item(describe(task, &name.name, &name.place), item);
     }
 
+    /// Records that the task at `place` (`file:line`) has started.
     pub(crate) fn visit(&mut self, place: &str) {
         self.0.visit(place);
     }
@@ -71,6 +72,8 @@ fn argument<'t>(task: &'t Task, names: &[&str]) -> Option<&'t str> {
     })
 }
 
+/// Describes a skipped task so that a host can match it to ledger entries: by name, location,
+/// module, and a wildcard pattern for its resource.
 fn describe(task: &Task, name: &str, place: &str) -> SkippedTask {
     let module = match short_name(unmarked_name(&task.action.module)) {
         "template" => "copy",

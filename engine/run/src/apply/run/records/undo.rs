@@ -93,7 +93,7 @@ impl Run {
         }
     }
 
-    /// Notes it if the host could not keep the undo data for a request of this task.
+    /// Marks a task as irreversible if the response says that the host could not keep undo data.
     pub(crate) fn check_undo_data(&self, host: &str, task: &str, response: &mut Response) {
         if let Some(reason) = Recording::take_failure(response) {
             self.note_irreversible(host, task, &format!("no undo data was kept: {reason}"));

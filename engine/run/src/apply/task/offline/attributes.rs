@@ -129,6 +129,8 @@ fn render_partially(
     (is_hidden && is_scalar).then(|| text.into())
 }
 
+/// Normalizes booleans, file modes, string lists and key order, so that equivalent values are
+/// equal.
 fn canonical_value(argument: Option<&Argument>, value: Value) -> Value {
     let kind = argument.map(|argument| argument.kind);
     match &value {

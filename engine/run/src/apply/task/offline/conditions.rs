@@ -54,6 +54,7 @@ impl Conditions {
         self.0.iter().for_each(|condition| builder.identity(condition));
     }
 
+    /// Marks a declaration as depending on these unknown conditions.
     pub(super) fn apply_to(&self, declaration: &mut Declaration) {
         if self.is_empty() {
             return;

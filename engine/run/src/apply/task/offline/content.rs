@@ -73,6 +73,8 @@ pub(super) fn file_content(ctx: &TaskContext<'_>, path: &Path) -> Setting {
     Setting { name: "content".into(), value, shown }
 }
 
+/// Reads a file for comparison. Large and binary files are represented by their digest, and a file
+/// that cannot be decrypted by an unknown value.
 fn read(ctx: &TaskContext<'_>, path: &Path) -> Result<FileContent> {
     let size = path.metadata().map_err(|e| unreadable(path, &e))?.len();
     let by_digest = |digest: String| (Value::from(digest), Some(format!("({size} bytes)").into()));

@@ -48,6 +48,8 @@ pub(crate) fn begin_task(ctx: &TaskContext<'_>, step: &Step, reach: Reach<'_>) {
     note_unknown_variables(ctx, reach);
 }
 
+/// Passes each loop item of a selected task to the inspector, which explains either the requested
+/// variable or the task itself.
 fn inspect_task(ctx: &TaskContext<'_>, inspector: &Inspector, step: &Step, reach: Reach<'_>) {
     let question = inspector.question();
     let task_scope = ctx.scope.with_no_log(ctx.evaluate_no_log(&ctx.scope));

@@ -212,6 +212,7 @@ impl DeclarationBuilder<'_> {
         self.take(names).unwrap_or_else(|| Setting::new("name", "".into()))
     }
 
+    /// Declares a read-only task, if its result is used or its arguments have an error.
     fn declare_probe(&mut self) {
         // An error in the arguments fails the host, even if the task only reads.
         let category = if self.error.is_some() { Category::Failure } else { Category::Probe };
@@ -226,6 +227,8 @@ impl DeclarationBuilder<'_> {
         }
     }
 
+    /// Declares a command. If its result comes from a snapshot (`is_recorded`), also declares it as
+    /// a query, whose result a change may outdate.
     fn declare_command(&mut self, is_recorded: bool) {
         let mut line = self.take_name(&COMMAND_ARGUMENTS);
         if let Some(text) = line.value.as_str().filter(|_| !line.value.has_secret()) {
@@ -336,6 +339,7 @@ impl DeclarationBuilder<'_> {
         self.push((Category::State, action), (PATH_FAMILY, kind), &path, &[]);
     }
 
+    /// Declares an edit to part of a file, such as by `lineinfile`.
     fn declare_edit(&mut self) {
         match self.take(&PATH_ARGUMENTS) {
             Some(path) => {

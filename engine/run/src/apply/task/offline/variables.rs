@@ -111,6 +111,8 @@ pub(super) fn all_variables(ctx: &TaskContext<'_>, scope: &HostScope) -> Value {
     builder.finish().digest().into()
 }
 
+/// Returns the variables of a `set_fact` that may or may not run. Each is labelled with a digest of
+/// the conditions and of its old and new value, so that revisions can be compared.
 fn possible_facts(
     ctx: &TaskContext<'_>,
     scope: &HostScope,
@@ -136,6 +138,8 @@ fn possible_facts(
     args.iter().filter(|(name, _)| name.as_str() != Some("cacheable")).map(variable).collect()
 }
 
+/// Returns the variables that an `include_vars` may set. `is_known` is true if its arguments are
+/// known.
 fn possible_included_variables(
     ctx: &TaskContext<'_>,
     scope: &HostScope,
