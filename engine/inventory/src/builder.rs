@@ -141,7 +141,7 @@ impl InventoryBuilder {
             Ok(expanded) => expanded,
             Err(reason) => {
                 let error =
-                    Diagnostic::input(format!("`{}` is not a host", host_pattern.escape_debug()))
+                    Diagnostic::input(format!("`{}` is not a valid host name", host_pattern.escape_debug()))
                         .at(place)
                         .label(reason);
                 self.errors.push(error);

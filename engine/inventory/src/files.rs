@@ -122,7 +122,7 @@ impl VarsDirs {
 pub(super) fn entries(folder: &Path) -> Result<Vec<String>> {
     let read_error = |e: std::io::Error| {
         Box::new(
-            Diagnostic::input(format!("cannot read the folder `{}`", folder.display()))
+            Diagnostic::input(format!("cannot read the directory `{}`", folder.display()))
                 .note(e.to_string()),
         )
     };

@@ -213,7 +213,7 @@ fn run_plugin(
             .flat_map(|end| [format!("`{end}.yml`"), format!("`{end}.yaml`")])
             .collect();
         let error = Diagnostic::input(format!(
-            "the plugin `{}` does not read a file of this name",
+            "the plugin `{}` does not accept this file name",
             plugin.name
         ))
         .at(config.place());

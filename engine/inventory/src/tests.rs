@@ -391,7 +391,7 @@ fn errors_show_their_location() {
             "variables of a host must be a dictionary",
             "x.yml:1:18",
         ),
-        ("x.yml", "web: {hosts: {-oProxyCommand=x: }}", "is not a host", "x.yml:1:15"),
+        ("x.yml", "web: {hosts: {-oProxyCommand=x: }}", "is not a valid host name", "x.yml:1:15"),
         (
             "x.yml",
             "web: {hosts: {a: {ansible_host: -oX}}}",
@@ -424,10 +424,10 @@ fn errors_show_their_location() {
         (
             "x",
             "[web]\n[wbe:vars]\na=1\n",
-            "variables for the group `wbe`, which is not declared",
+            "variables are set for the group `wbe`, which is not declared",
             "x:2:1",
         ),
-        ("x", "[p:children]\nweb\n", "children: the group `web`, which is not declared", "x:2:1"),
+        ("x", "[p:children]\nweb\n", "`children` lists the group `web`, which is not declared", "x:2:1"),
         ("x", "[p:childrn]\nweb\n", "did you mean `children`?", "x:1:1"),
         ("x", "[a:children]\nb\n[b:children]\na\n", "would contain itself", "x:4:1"),
         ("x", "y[3:1]\n", "ends before it begins", "x:1:1"),

@@ -471,7 +471,7 @@ impl Saved {
         current
             .keys()
             .filter(|path| !known.contains(*path))
-            .map(|path| format!("`{}` was not there", path.display()))
+            .map(|path| format!("`{}` was not an input of the saved plan", path.display()))
             .collect()
     }
 }

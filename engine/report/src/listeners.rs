@@ -77,7 +77,7 @@ fn post_json(url: &str, body: &Json, agent: &str, validate_certs: bool) -> Resul
             Ok(())
         }
         Ok(response) => Err(format!(
-            "the server answered {} {}",
+            "the server returned {} {}",
             response.status.unwrap_or_default(),
             response.reason
         )),

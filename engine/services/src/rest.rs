@@ -103,7 +103,7 @@ impl<'a> Api<'a> {
         }
         let display_path = path.split('?').next().unwrap_or_default();
         let failure = Failure::new(format!(
-            "{} refuses {display_path}: {status} {}",
+            "{} rejected the request for {display_path}: {status} {}",
             self.name, response.reason
         ));
         let server_message = error_message(&response.body);
@@ -164,7 +164,7 @@ impl<'a> Api<'a> {
                 _ => {
                     return Err(Box::new(
                         Failure::new(format!("{} returned no `{key}`", self.name))
-                            .note(format!("asked {path}")),
+                            .note(format!("the request was sent to {path}")),
                     ));
                 }
             }

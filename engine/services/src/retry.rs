@@ -64,7 +64,7 @@ pub(crate) fn send_with_retries(
             Err(http::HttpError::Broken { .. }) if attempts < 3 => backoff(attempts),
             Err(error) => {
                 let failure =
-                    Failure::new(format!("no answer from {display_url}")).note(error.to_string());
+                    Failure::new(format!("no response from {display_url}")).note(error.to_string());
                 let code = error.is_host_not_found().then(|| HOST_NOT_FOUND_CODE.to_owned());
                 return Err(Box::new(Failure { code, ..failure }));
             }

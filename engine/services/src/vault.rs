@@ -142,14 +142,14 @@ impl Session<'_> {
             .collect();
         let failure = Failure {
             status: response.status,
-            ..Failure::new(format!("the vault refuses {path}: {status} {}", response.reason))
+            ..Failure::new(format!("the vault rejected the request for {path}: {status} {}", response.reason))
         };
         let failure = errors
             .iter()
             .map(|error| error.trim())
             .filter(|error| !error.is_empty())
             .fold(failure, Failure::note);
-        let failure = failure.note(format!("asked {}", self.server.url));
+        let failure = failure.note(format!("the request was sent to {}", self.server.url));
         Err(Box::new(match status {
             403 => failure.hint("the token may have expired, or its policy does not allow this path; `vault token lookup` shows it"),
             400 if path.starts_with("auth/") => failure.hint("check the login credentials and the auth method's mount point"),

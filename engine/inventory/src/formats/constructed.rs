@@ -396,7 +396,7 @@ pub(crate) fn generator(config: &Node, builder: &mut InventoryBuilder) -> Result
         let host = templates.value(name, &scope)?.to_string();
         if let Some(why) = host_names::invalid_name_reason(&host) {
             return Err(Box::new(
-                Diagnostic::input(format!("`{}` is not a host", host.escape_debug()))
+                Diagnostic::input(format!("`{}` is not a valid host name", host.escape_debug()))
                     .at(name.place())
                     .label(why),
             ));

@@ -97,7 +97,7 @@ fn parse_header(
         }
         "vars" => {
             if !exists {
-                declared.used.push((name.clone(), place.clone(), "variables for"));
+                declared.used.push((name.clone(), place.clone(), "variables are set for"));
             }
             Section::Vars(name)
         }
@@ -123,7 +123,7 @@ fn parse_child_line(
             .record_error(place, "each line in a `children` section must be one group name");
     }
     if !builder.inventory.groups.contains_key(name) {
-        declared.used.push((name.to_owned(), place.clone(), "children:"));
+        declared.used.push((name.to_owned(), place.clone(), "`children` lists"));
     }
     builder.add_child(parent, name, place);
 }

@@ -157,7 +157,7 @@ fn add_host(
     let name = host.to_string();
     if let Some(why) = host_names::invalid_name_reason(&name) {
         return Err(Box::new(
-            Diagnostic::input(format!("`{}` is not a host", name.escape_debug()))
+            Diagnostic::input(format!("`{}` is not a valid host name", name.escape_debug()))
                 .at(place)
                 .label(why),
         ));

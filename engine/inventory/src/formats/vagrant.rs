@@ -143,8 +143,8 @@ fn ssh_config_error(folder: &Path, output: &Output) -> Diagnostic {
             .into_iter()
             .fold(Diagnostic::input("`vagrant ssh-config` failed"), Diagnostic::note);
     }
-    let (noun, verb) = if stopped.len() == 1 { ("machine", "does") } else { ("machines", "do") };
-    Diagnostic::input(format!("{noun} {} {verb} not run", stopped.join(", "))).hint(format!(
+    let (noun, verb) = if stopped.len() == 1 { ("machine", "is") } else { ("machines", "are") };
+    Diagnostic::input(format!("{noun} {} {verb} not running", stopped.join(", "))).hint(format!(
         "start the stopped machines: cd {} && vagrant up",
         quoted(&folder.display().to_string())
     ))

@@ -84,7 +84,7 @@ fn cache_file(plugin: &Plugin, options: &Options<'_>) -> Result<Option<CacheFile
         return Ok(None);
     }
     let folder = text("cache_connection")?.ok_or_else(|| {
-        let error = Diagnostic::input("the cache plugin `jsonfile` needs a folder")
+        let error = Diagnostic::input("the cache plugin `jsonfile` needs a directory")
             .at(options.file.place());
         Box::new(error.hint("set `cache_connection`"))
     })?;

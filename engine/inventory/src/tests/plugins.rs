@@ -352,7 +352,7 @@ fn hetzner_servers() {
     assert!(read("network: other\n").unwrap().hosts.is_empty());
     assert_eq!(
         read("label_selector: a=b\n").unwrap_err()[0].summary,
-        "Hetzner Cloud refuses /servers: 403 Said"
+        "Hetzner Cloud rejected the request for /servers: 403 Said"
     );
 }
 

@@ -162,9 +162,9 @@ pub(super) fn field_differences(
         if field.partial.is_some() && found_field.partial != field.partial {
             if !matches_known_part(field, found_field) {
                 differences.push((
-                    format!("{} to be", name(&field.name)),
-                    "the text that is shown".into(),
-                    "another text".into(),
+                    format!("{} (new value)", name(&field.name)),
+                    "the content in the plan".into(),
+                    "different content".into(),
                 ));
             }
             continue;
@@ -197,7 +197,7 @@ pub(super) fn field_differences(
             let found = staleness::describe_changed_lines(field, found_field, CommonSide::Before)
                 .unwrap_or_else(|| format_value(found_field, &found_field.after));
             differences.push((
-                format!("{} to be", name(&field.name)),
+                format!("{} (new value)", name(&field.name)),
                 format_value(field, &field.after),
                 found,
             ));
@@ -294,11 +294,11 @@ fn lines_after(diff: &str) -> HashMap<usize, &str> {
     lines
 }
 
-/// Returns an attribute's value shortened for a message, or "another text" if the attribute is
+/// Returns an attribute's value shortened for a message, or "different content" if the attribute is
 /// shown as a diff.
 fn format_value(field: &PlannedField, value: &Value) -> String {
     match &field.diff {
-        Some(_) => "another text".into(),
+        Some(_) => "different content".into(),
         None => brief(value, 60),
     }
 }

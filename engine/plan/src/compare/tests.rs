@@ -143,7 +143,7 @@ fn newer_version_is_accepted_after_a_list_update() {
     let exact = || tasks(vec![package("tool", Action::Update, "1")]);
     assert_eq!(
         told(exact(), tasks(vec![package("tool", Action::Update, "2")])),
-        ["package tool: version to be: 1 / 2"]
+        ["package tool: version (new value): 1 / 2"]
     );
     assert!(
         told(exact(), tasks(vec![package("tool", Action::Update, "1 or newer")])).is_empty(),
@@ -163,7 +163,7 @@ fn every_difference_is_reported() {
     );
     assert_eq!(
         told(saved(), vec![row(vec![field("mode", "1", Some("3"))])]),
-        ["file /x: mode to be: 2 / 3"]
+        ["file /x: mode (new value): 2 / 3"]
     );
     assert_eq!(told(saved(), Vec::new()), ["file /x: to change (mode) / no such change is needed"]);
     assert_eq!(told(Vec::new(), saved()), ["file /x: no change / to change (mode)"]);
@@ -232,7 +232,7 @@ fn only_predicted_side_effects_are_accepted() {
     assert_eq!(found(&edit, &edited("@@ -1 +1 @@\n-a=0\n+a = 10\n")).len(), 1);
     assert_eq!(
         found(&edit, &edited("@@ -1 +1 @@\n-a=0\n+a=2\n")),
-        ["file /etc/shop/conf: content to be: the text that is shown / another text"]
+        ["file /etc/shop/conf: content (new value): the content in the plan / different content"]
     );
     assert!(found(&edit, &[]).is_empty(), "the package brought the line");
     let link = [change(Delete, "file", "/etc/shop/default", &[("state", "?", None)])];

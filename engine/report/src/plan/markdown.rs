@@ -203,7 +203,7 @@ fn render_task(
                     .iter()
                     .map(|package| code(&outline::format_package(package)))
                     .collect();
-                let dependency_note = outline::dependency_note(packages.len(), dependency_count)
+                let dependency_note = outline::dependency_note(dependency_count)
                     .map(|note| format!(", {note}"))
                     .unwrap_or_default();
                 let _ = writeln!(

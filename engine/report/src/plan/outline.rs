@@ -462,11 +462,10 @@ pub(crate) fn format_package(change: &PlannedChange) -> String {
     }
 }
 
-/// Returns `with N it needs` (or `they need`) for the dependencies of a package entry, or `None` if
-/// there are none.
-pub(crate) fn dependency_note(packages: usize, dependency_count: usize) -> Option<String> {
+/// Returns `with N dependencies` for a package entry, or `None` if it has none.
+pub(crate) fn dependency_note(dependency_count: usize) -> Option<String> {
     (dependency_count > 0).then(|| {
-        format!("with {dependency_count} {}", if packages > 1 { "they need" } else { "it needs" })
+        format!("with {dependency_count} {}", if dependency_count > 1 { "dependencies" } else { "dependency" })
     })
 }
 

@@ -258,9 +258,9 @@ pub fn summary(plan: &Plan) -> String {
         (
             dependency_count,
             if dependency_count == 1 {
-                "package that others need"
+                "package dependency"
             } else {
-                "packages that others need"
+                "package dependencies"
             },
         ),
         (totals.update, "to change"),
@@ -410,7 +410,7 @@ impl Writer<'_> {
                 &legible::line(&outline::format_package(package)),
             );
         }
-        if let Some(note) = outline::dependency_note(packages.len(), dependency_count) {
+        if let Some(note) = outline::dependency_note(dependency_count) {
             line.add(", ", &note);
         }
         self.end_line(line);

@@ -87,7 +87,7 @@ impl Client<'_> {
             format!("{} rejected the request in {}: {code}", self.display_name(), self.region);
         let failure = Failure { status: Some(status), ..Failure::new(summary).code(code) };
         let failure = if message.is_empty() { failure } else { failure.note(message) };
-        let credentials_note = format!("the credentials are those of {}", self.credentials.source);
+        let credentials_note = format!("the credentials come from {}", self.credentials.source);
         match code {
             "RequestExpired" | "ExpiredToken" | "ExpiredTokenException" => failure
                 .note(credentials_note)

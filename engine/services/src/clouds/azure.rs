@@ -309,7 +309,7 @@ impl<'a> Account<'a> {
             ..Request::get(&url)
         };
         let missing_error = |why: String| {
-            let failure = Failure::new("this machine has no identity in Azure").note(why);
+            let failure = Failure::new("this machine has no Azure managed identity").note(why);
             Box::new(failure.hint("assign it a managed identity, and set `client_id` if it has several; elsewhere, use another `auth_source`"))
         };
         let response = http::ask(&request).map_err(|error| missing_error(error.to_string()))?;

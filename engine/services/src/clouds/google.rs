@@ -81,7 +81,7 @@ pub fn token(options: &Chosen, environment: &Environment) -> Result<String> {
         },
         "machineaccount" => token_from_metadata_server(options, environment)?.ok_or_else(|| {
             missing_error(
-                "account of this machine",
+                "attached service account",
                 "this works only on Google Cloud instances; elsewhere, use a service account",
             )
         }),
@@ -273,7 +273,7 @@ fn token_from_metadata_server(
             .and_then(Json::as_str)
             .map(str::to_owned)),
         Some(404) => {
-            let failure = Failure::new(format!("this machine has no account `{account}`"));
+            let failure = Failure::new(format!("this machine has no service account `{account}`"));
             Err(Box::new(failure.hint(
                 "give it a service account, or name another one with `service_account_email`",
             )))

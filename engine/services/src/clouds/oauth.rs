@@ -44,7 +44,7 @@ pub(crate) fn token(
     let failure = text("error_description").into_iter().fold(failure, Failure::note);
     Err(Box::new(
         failure
-            .note(format!("asked {url}"))
+            .note(format!("the request was sent to {url}"))
             .hint("check the credentials, and this machine's clock"),
     ))
 }

@@ -116,7 +116,7 @@ fn hosts(response: &Value, options: &Options<'_>) -> Result<DiscoveredInventory>
             other => {
                 return Err(options.invalid_option_error(
                     "connect_with",
-                    "names no address of a server",
+                    "must be `public_ipv4`, `public_ipv6`, `private_ipv4`, `hostname` or `ipv4_dns_ptr`",
                     &Value::str(other),
                 ));
             }

@@ -350,7 +350,7 @@ fn hosts(response: &Value, options: &Options<'_>) -> Result<DiscoveredInventory>
         Some(other) => {
             return Err(options.invalid_option_error(
                 "inventory_hostname",
-                "is `name` or `uuid`",
+                "must be `name` or `uuid`",
                 &Value::str(other),
             ));
         }

@@ -46,7 +46,7 @@ fn query_service(options: &Options<'_>) -> Result<Value> {
         Some(other) => {
             return Err(options.invalid_option_error(
                 "instance_type",
-                "is `cloud` or `bare_metal`",
+                "must be `cloud` or `bare_metal`",
                 &Value::str(other),
             ));
         }

@@ -270,7 +270,7 @@ fn connection_variables(
         }
         _ => Err(options.invalid_option_error(
             "connection_type",
-            "is `ssh`, `docker-cli` or `docker-api`",
+            "must be `ssh`, `docker-cli` or `docker-api`",
             &Value::from(kind),
         )),
     }

@@ -60,7 +60,7 @@ fn query_service(options: &Options<'_>) -> Result<Value> {
     let mut clusters = Vec::new();
     for entry in &connections {
         let Some(parts) = entry.as_map() else {
-            return Err(options.invalid_option_error("connections", "lists dictionaries", entry));
+            return Err(options.invalid_option_error("connections", "must be a list of dictionaries", entry));
         };
         // `k8s_info` takes the other options under the same names, and rejects unknown ones.
         let connection: Map = parts

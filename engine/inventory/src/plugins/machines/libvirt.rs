@@ -49,7 +49,7 @@ fn query_service(options: &Options<'_>) -> Result<Value> {
         let virsh_error = |why: String| {
             Box::new(
                 Failure::new(format!(
-                    "libvirt at {uri} does not answer `{}`",
+                    "`virsh {}` failed for {uri}",
                     virsh_args.join(" ")
                 ))
                 .note(why),
@@ -103,7 +103,7 @@ fn hosts(response: &Value, options: &Options<'_>) -> Result<DiscoveredInventory>
         Some(invalid) => {
             return Err(options.invalid_option_error(
                 "inventory_hostname",
-                "is `name` or `uuid`",
+                "must be `name` or `uuid`",
                 &Value::str(invalid),
             ));
         }

@@ -143,7 +143,7 @@
   const packages = (numbers) => {
     const named = numbers.filter((number) => !row(number).x), needed = numbers.length - named.length;
     const list = named.map((number) => `${row(number).n} ${shown(row(number).f[0].a)}`).join(", ");
-    const more = needed ? `, with ${needed} ${named.length > 1 ? "they need" : "it needs"}` : "";
+    const more = needed ? `, with ${needed} ${needed > 1 ? "dependencies" : "dependency"}` : "";
     const sign = make("span", "sign create", "+");
     const item = make("details", "row", make("summary", "", sign, make("span", "what", make("span", "hidden", "create "), "package ", make("code", "", list), more)));
     item.again = () => {};

@@ -177,7 +177,7 @@ fn notes(overview: &Overview<'_>, outline: &Outline<'_>) -> Vec<String> {
         }
         if rollout.waves.len() > MAX_LISTED_WAVES {
             let _ =
-                writeln!(note, "\n… and {} more of these", rollout.waves.len() - MAX_LISTED_WAVES);
+                writeln!(note, "\n… and {} more", rollout.waves.len() - MAX_LISTED_WAVES);
         }
         notes.push(note);
     }

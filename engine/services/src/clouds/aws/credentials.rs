@@ -105,7 +105,7 @@ impl<'a> Chain<'a> {
             return Err(Box::new(if profile_names.is_empty() {
                 failure
             } else {
-                failure.note(format!("there are: {profile_names}"))
+                failure.note(format!("configured profiles: {profile_names}"))
             }));
         }
         // An explicitly chosen profile takes precedence over environment variables.
@@ -136,7 +136,7 @@ impl<'a> Chain<'a> {
         };
         found.ok_or_else(|| {
             let failure = Failure::new("there are no credentials for AWS").note(
-                "looked for AWS_ACCESS_KEY_ID, in ~/.aws/credentials and ~/.aws/config, for a web identity, and for a role of this machine",
+                "looked for AWS_ACCESS_KEY_ID, in ~/.aws/credentials and ~/.aws/config, for a web identity, and for an instance or container role",
             );
             Box::new(failure.hint("set AWS_PROFILE, or run `aws configure`"))
         })
@@ -280,7 +280,7 @@ impl<'a> Chain<'a> {
         credentials_from_json(
             &process_json,
             ["AccessKeyId", "SecretAccessKey", "SessionToken"],
-            &format!("the program of the profile `{profile}`"),
+            &format!("the `credential_process` of the profile `{profile}`"),
         )
         .ok_or_else(|| {
             process_error("AccessKeyId and SecretAccessKey are not in its output".into())
