@@ -489,7 +489,7 @@ pub fn extra_vars(option: &str, vault: &Vault) -> Result<IndexMap<String, Bindin
         Some(path) => {
             let source = language::source::Source::read(path);
             let source = source
-                .map_err(|e| e.note(format!("its variables are asked for by `-e {option}`")))?;
+                .map_err(|e| e.note(format!("this variables file was passed with `-e {option}`")))?;
             vault.plain(source)?
         }
         None => language::source::Source::new("--extra-vars", option),

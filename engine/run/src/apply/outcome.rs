@@ -452,7 +452,7 @@ impl TaskOutcome {
         self.set_value("failed_when_result", Value::Bool(failed));
         if failed && self.status != Status::Failed {
             self.status = Status::Failed;
-            self.message.get_or_insert_with(|| format!("`failed_when` holds: {condition}"));
+            self.message.get_or_insert_with(|| format!("`failed_when` is true: {condition}"));
             self.set_default_message(&format!("Task failed: Action failed: {FAILED_WHEN}"));
         } else if !failed && self.status == Status::Failed {
             self.status = Status::Ok;

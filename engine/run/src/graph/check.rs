@@ -314,7 +314,7 @@ fn located_error(task: &Task, error: ArgumentError) -> Diagnostic {
     let mut diagnostic = Diagnostic::input(error.message).at(&place);
     diagnostic.hints = match error.argument.filter(|name| is_unknown && is_task_keyword(name)) {
         Some(name) => vec![format!(
-            "`{name}` is a keyword of the task: indent it as `{}`",
+            "`{name}` is a task keyword: indent it to the same level as `{}`",
             task.action.module
         )],
         None => error.hint.into_iter().collect(),

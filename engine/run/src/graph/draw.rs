@@ -110,7 +110,7 @@ fn label(vertex: &Vertex) -> String {
         }
         Vertex::Unfold { step, .. } => match step.kind {
             StepKind::Flush(_) => "run notified handlers".to_string(),
-            _ => format!("unfold: {}", step_name(&step.kind)),
+            _ => format!("expand: {}", step_name(&step.kind)),
         },
         Vertex::Barrier { .. } | Vertex::Gate | Vertex::Meet { .. } => "all hosts".to_string(),
     }

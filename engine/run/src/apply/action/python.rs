@@ -73,7 +73,7 @@ async fn run_plugin(
     let plugin_thread = tokio::task::spawn_blocking(move || {
         plugin.call(&[], &plugin_context, &mut |question| {
             let (reply_sender, reply_receiver) = mpsc::channel();
-            let run_ended_error = || "the run is over".to_string();
+            let run_ended_error = || "the run has ended".to_string();
             request_sender.send((question, reply_sender)).map_err(|_| run_ended_error())?;
             reply_receiver.recv().map_err(|_| run_ended_error())?
         })
@@ -225,7 +225,7 @@ impl PluginState {
                 dispatch(ctx, scope, &name, args).await
             }
             Work::Line if !changes_host(ctx, scope)? => {
-                Ok(ActionResult::unknown("asks the host by commands, which only apply runs"))
+                Ok(ActionResult::unknown("queries the host with commands that run only during apply"))
             }
             Work::Line => {
                 // The plugin decides whether this command counts as a change.

@@ -27,7 +27,7 @@ pub(crate) async fn raw(
         ));
     };
     if let Some(cause) = line.first_unknown() {
-        return Ok(ActionResult::unknown(format!("runs a line that depends on {cause}")));
+        return Ok(ActionResult::unknown(format!("runs a command that depends on {cause}")));
     }
     let redacted_line = line.redacted().to_string();
     let redactor = Redactor::for_task(args, &[], ctx.run.templates.vault());

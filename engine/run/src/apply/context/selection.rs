@@ -73,7 +73,7 @@ impl TaskContext<'_> {
             return outcome;
         }
         let reason = outcome.message.unwrap_or_default();
-        let hint = Some(format!("apply all of {}: `--target {0}`", self.host));
+        let hint = Some(format!("run all tasks on {}: `--target {0}`", self.host));
         let failed = ActionResult::failed(format!(
             "{reason}, which is known only after the earlier tasks have run"
         ));

@@ -177,7 +177,7 @@ pub(crate) async fn status(
 ) -> Result<ActionResult> {
     if let Some(cause) = args.values().find_map(Value::first_unknown) {
         return Ok(ActionResult::unknown(format!(
-            "asks for a task in the background that depends on {cause}"
+            "queries an async job that depends on {cause}"
         )));
     }
     let validation =

@@ -342,7 +342,7 @@ async fn exchange(
     mut request: Box<Request>,
 ) -> Result<Response> {
     let too_early_error =
-        || Box::new(Diagnostic::new(Kind::Unknown, "what comes before is not over"));
+        || Box::new(Diagnostic::new(Kind::Unknown, "earlier tasks have not finished"));
     if let Some(guard) = request.guard.clone().filter(|_| request.live) {
         if !ctx.start().await {
             return Err(too_early_error());

@@ -34,7 +34,7 @@ pub(crate) fn rollback_timer(
     }
     let text = value.reveal().to_string();
     let Some(seconds) = parse_seconds(&text) else {
-        let error = Diagnostic::input(format!("`revert_after` must be a time, not `{text}`"))
+        let error = Diagnostic::input(format!("`revert_after` must be a duration, not `{text}`"))
             .at(node.place());
         return Err(Box::new(error.hint("write seconds or minutes: `60s`, `2m`")));
     };
@@ -139,11 +139,11 @@ pub(crate) async fn run(
     }
     let error = Diagnostic::new(
         Kind::Unreachable,
-        format!("{} cannot be reached since the change", ctx.host),
+        format!("{} has been unreachable since the change", ctx.host),
     );
     let error = error.note(format!("it was due to roll the change back after {} s", timer.seconds));
     Err(Box::new(error.hint(
-        "`guards` in /var/lib/engine on the host holds the backup and the script `put-back`",
+        "the backup and the restore script `put-back` are under /var/lib/engine/guards on the host",
     )))
 }
 
@@ -160,7 +160,7 @@ fn rolled_back_error(
     let error = restored
         .iter()
         .fold(Diagnostic::new(Kind::Failed, summary).at(&ctx.task.place), |error, restored| {
-            error.note(format!("as before: {restored}"))
+            error.note(format!("restored: {restored}"))
         });
     Box::new(error.hint("check that the change allows SSH connections from the controller, or connections from an outbound-only host to the bus"))
 }

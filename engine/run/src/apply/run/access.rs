@@ -481,15 +481,15 @@ impl Run {
         );
         let error = rolled_back
             .iter()
-            .fold(error, |error, resource| error.note(format!("as before: {resource}")));
+            .fold(error, |error, resource| error.note(format!("restored: {resource}")));
         let error = remaining_error
             .iter()
-            .fold(error, |error, reason| error.note(format!("a new connection: {reason}")));
+            .fold(error, |error, reason| error.note(format!("a new connection failed: {reason}")));
         let uses_bus = self
             .connection_and_user(host)
             .is_ok_and(|(connection, _)| matches!(connection.kind, ConnectionKind::Bus(_)));
         let hint = if uses_bus {
-            "check that the changes allow new connections from the host to the bus, and leave the login user its rights"
+            "check that the changes allow new connections from the host to the bus, and do not revoke the login user's privileges"
         } else {
             "check that the changes allow the login user to connect over SSH from the controller"
         };

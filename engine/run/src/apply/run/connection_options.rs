@@ -172,7 +172,7 @@ impl<'a> ConnectionOptions<'a> {
                     self.context.nearest("connection").filter(|node| node.as_str() == Some(&kind));
                 let error = keyword_node.into_iter().fold(error, |e, node| e.at(node.place()));
                 return Err(Box::new(error.hint(format!(
-                    "supported are ssh, local, socket, bus, {}",
+                    "supported connections: ssh, local, socket, bus, {}",
                     container::KINDS.join(", ")
                 ))));
             }

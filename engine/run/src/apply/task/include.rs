@@ -215,7 +215,7 @@ fn evaluate_item(
     }
     let args = arguments(ctx, scope)?;
     if let Some(cause) = args.values().find_map(Value::first_unknown) {
-        return Ok(IncludeDecision::Unknown(format!("includes what depends on {cause}")));
+        return Ok(IncludeDecision::Unknown(format!("includes tasks that depend on {cause}")));
     }
     match resolve_include(ctx, step, scope, locals, &args) {
         Ok(include_requests) => Ok(IncludeDecision::Requested(vec![include_requests])),

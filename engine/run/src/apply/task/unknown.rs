@@ -146,10 +146,10 @@ impl TaskContext<'_> {
         match outcome.status {
             Status::Unknown if !may_be_unknown => {
                 let reason =
-                    outcome.message.unwrap_or_else(|| "it depends on what is not known".to_owned());
+                    outcome.message.unwrap_or_else(|| "it depends on an unknown value".to_owned());
                 TaskOutcome::of(
                     ActionResult::failed(format!(
-                        "not done: {reason}, which a task in check mode left open"
+                        "cannot run: {reason}, which is unknown because an earlier task ran in check mode"
                     )),
                     "",
                 )

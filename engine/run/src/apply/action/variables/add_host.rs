@@ -70,7 +70,7 @@ fn split_port(text: &str) -> (String, Option<u16>) {
 /// `group_by`: adds the host to a group.
 pub(crate) fn group_by(ctx: &TaskContext<'_>, args: &Map) -> Result<ActionResult> {
     if let Some(cause) = args.values().find_map(Value::first_unknown) {
-        return Ok(ActionResult::unknown(format!("groups by what depends on {cause}")));
+        return Ok(ActionResult::unknown(format!("groups by a key that depends on {cause}")));
     }
     let Some(key) = args.get("key") else {
         return Err(Box::new(

@@ -40,7 +40,7 @@ pub(crate) fn include_vars(
         ctx.run.fleet.add_uncertain(
             ctx.host,
             UncertainNames::Any,
-            format!("which may come of `include_vars` of {cause}"),
+            format!("which may be set by an `include_vars` that depends on {cause}"),
         );
         return Ok(ActionResult::unknown(format!(
             "reads variables from a file that depends on {cause}"
@@ -53,7 +53,7 @@ pub(crate) fn include_vars(
             ctx.run.fleet.add_uncertain(
                 ctx.host,
                 UncertainNames::Any,
-                format!("which may come of {}", error.summary),
+                format!("which may come from {}", error.summary),
             );
             return Ok(ActionResult::unknown(format!("reads variables from {}", error.summary)));
         }

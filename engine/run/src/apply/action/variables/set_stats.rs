@@ -9,7 +9,7 @@ use protocol::value::{Map, Value};
 /// Updates the run's statistics, or the host's if `per_host` is set.
 pub(crate) fn set_stats(ctx: &TaskContext<'_>, args: &Map) -> Result<ActionResult> {
     if let Some(cause) = args.values().find_map(Value::first_unknown) {
-        return Ok(ActionResult::unknown(format!("counts what depends on {cause}")));
+        return Ok(ActionResult::unknown(format!("sets a statistic that depends on {cause}")));
     }
     let empty = Value::from(Map::default());
     let data = args.get("data").unwrap_or(&empty);

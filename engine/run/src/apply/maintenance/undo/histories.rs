@@ -148,7 +148,7 @@ impl HostHistory {
             }
         }
         for user in &self.unread_users {
-            let reason = "cannot become that user; add `-K` if that takes a password";
+            let reason = "cannot become that user; add `-K` if that requires a password";
             irreversible_changes.push((format!("any changes made as {user}"), reason.to_owned()));
         }
         irreversible_changes

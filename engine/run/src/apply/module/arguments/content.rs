@@ -180,7 +180,7 @@ pub(crate) fn find(
             if planned::content(&path).is_ok_and(|content| content.is_none())
                 && planned::is_changed_below(&path) =>
         {
-            let reason = format!("what is in {}, which tasks before it change", path.display());
+            let reason = format!("the contents of {}, which earlier tasks change", path.display());
             return Err(Box::new(Diagnostic::new(Kind::Unknown, reason)));
         }
         Found::There(path) => Some(path),

@@ -130,7 +130,7 @@ impl Walk<'_, '_> {
             self.root.display()
         ));
         let limit_hint = format!(
-            "at most {MAX_ENTRIES} files and folders, whose names and digests take no more than {} MiB",
+            "the limit is {MAX_ENTRIES} files and directories, and {} MiB for their names and digests",
             MAX_LISTING_BYTES >> 20
         );
         Err(Box::new(

@@ -96,7 +96,7 @@ pub(crate) fn vars_files(run: &Run, play: &Arc<PlayInstance>, host: Option<&str>
                 run.fleet.add_uncertain(
                     host,
                     UncertainNames::Any,
-                    format!("which may come of {reason}"),
+                    format!("which may come from {reason}"),
                 );
             }
             continue;

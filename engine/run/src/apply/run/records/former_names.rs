@@ -272,7 +272,7 @@ impl Run {
         let playbook = |project: &str| project.rsplit('/').next().map(str::to_owned);
         if name.host == host && same > missing && playbook(&name.project) == playbook(project) {
             let text = format!(
-                "most of this playbook was applied there as the project `{}`, too",
+                "most of this playbook was also applied there as the project `{}`",
                 name.project
             );
             let hints = vec![
