@@ -106,8 +106,8 @@ pub(crate) async fn synchronize(
     Ok(result)
 }
 
-/// rsync's dry run cannot see a destination directory that an earlier task of the plan creates. The
-/// apply only sets its attributes.
+/// Turns the planned creation of `dest` into an update if an earlier task of the plan creates that
+/// directory, which rsync's dry run cannot see. The apply only sets its attributes.
 async fn handle_planned_destination(
     ctx: &TaskContext<'_>,
     scope: &HostScope,

@@ -33,8 +33,9 @@ pub(crate) fn reports_all_changes(run: &Run, step: &Step) -> bool {
     may_speculate(run, step) && !reaches_other_hosts(step)
 }
 
-/// Decides whether a step must start or commit in its turn. `previous` is the preceding step, or
-/// `None` if all hosts synchronize between the two.
+/// Decides whether a step must wait for its turn (all hosts have finished the earlier steps) before
+/// it starts, or only before its result takes effect. `previous` is the preceding step, or `None`
+/// if all hosts synchronize between the two.
 pub(crate) fn turn_rule(run: &Run, step: &Step, previous: Option<&Step>) -> TurnRule {
     if run.more_settings.lockstep {
         TurnRule::StartInTurn

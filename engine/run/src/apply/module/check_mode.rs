@@ -13,8 +13,9 @@ use protocol::value::{Map, Value};
 pub(crate) const NOT_IN_CHECK_MODE: &str =
     "not run in a plan, because it depends on ansible_check_mode";
 
-/// Returns true if the task runs in Ansible's check mode, where results must hold no unknown
-/// values: it does not change its host, and the run is an apply or a `forgetful` plan.
+/// Returns true if the task runs in Ansible's check mode, where results must contain no unknown
+/// values: it does not change its host, and the run is an apply, or a plan that does not simulate
+/// the effects of earlier tasks (`forgetful`).
 pub(crate) fn runs_in_check_mode(ctx: &TaskContext<'_>, scope: &HostScope) -> Result<bool> {
     Ok((ctx.run.live || ctx.run.settings.forgetful) && !changes_host(ctx, scope)?)
 }

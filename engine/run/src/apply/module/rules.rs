@@ -65,7 +65,7 @@ pub(super) fn protect(ctx: &TaskContext<'_>, target: &Target, request: &mut Requ
     Ok(())
 }
 
-/// Records it if the host has refused to destroy a protected resource.
+/// Records a rule violation if the host has refused to destroy a protected resource.
 pub(super) fn note_refusal(ctx: &TaskContext<'_>, response: &Response) {
     if matches!(&response.status, Status::Failed(failure) if failure.returns.contains_key(REFUSED_BY_RULE))
     {

@@ -44,8 +44,8 @@ pub(crate) fn insert_steps(
     }))
 }
 
-/// Wraps the graph extension of an include or flush so that the new steps get turns directly after
-/// `parent`.
+/// Wraps the graph edit of an include or flush so that, across all hosts, the new steps are ordered
+/// directly after the step that holds the ticket `parent`.
 pub(crate) fn with_turns(
     run: Arc<Run>,
     batch: Arc<Batch>,
@@ -60,7 +60,8 @@ pub(crate) fn with_turns(
     }))
 }
 
-/// Assigns turns to the nodes from index `first` onwards.
+/// Assigns turns to the nodes from index `first` onwards. A turn makes a step's effects wait until
+/// all hosts have finished the earlier steps.
 pub(crate) fn add_turns(
     run: &Run,
     batch: &Batch,

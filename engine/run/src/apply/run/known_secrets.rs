@@ -123,7 +123,8 @@ fn mark_secrets(value: &Value, secrets: &[&str]) -> Value {
     }
 }
 
-/// Vaults also hold ordinary names: the user `postgres` must not hide the package `postgresql`.
+/// Returns true if `text` contains `word` as a whole word. Vaults also hold ordinary names: the
+/// user `postgres` must not hide the package `postgresql`.
 fn contains_word(text: &str, word: &str) -> bool {
     let is_boundary = |neighbour: Option<char>| neighbour.is_none_or(|c| !c.is_alphanumeric());
     text.match_indices(word).any(|(at, _)| {

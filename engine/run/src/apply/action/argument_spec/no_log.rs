@@ -35,7 +35,8 @@ pub(super) fn register_values(ctx: &TaskContext<'_>, options: &Map, provided: &M
     redactor
 }
 
-/// As in Ansible, booleans are never secret.
+/// Returns true if an option or any of its suboptions sets `no_log`. As in Ansible, booleans are
+/// never secret.
 fn has_secret(option: &Value) -> bool {
     let is_secret =
         flag(option, "no_log") && option.get("type").and_then(Value::as_str) != Some("bool");
