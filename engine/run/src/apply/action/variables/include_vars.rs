@@ -40,7 +40,7 @@ pub(crate) fn include_vars(
         ctx.run.fleet.add_uncertain(
             ctx.host,
             UncertainNames::Any,
-            format!("which may be set by an `include_vars` that depends on {cause}"),
+            format!("which may come from an `include_vars` that uses {cause}"),
         );
         return Ok(ActionResult::unknown(format!(
             "reads variables from a file that depends on {cause}"
