@@ -34,6 +34,7 @@ pub(super) fn stat(host: &mut Host, path: &Path) -> Result<Option<Stat>, ModuleE
     })
 }
 
+/// Returns the target of a symlink; empty for any other kind of file.
 pub(super) fn link_target(stat: &Stat) -> String {
     stat.target
         .as_ref()
@@ -93,6 +94,7 @@ pub(super) fn account_name(
     Ok(exists.then_some(name))
 }
 
+/// Returns digests of a user's account fields and groups; `None` if the user does not exist.
 pub(super) fn profile(host: &mut Host, user: &str) -> Result<Option<Profile>, ModuleError> {
     Ok(host.accounts().user(user)?.map(|user| {
         let entry = &user.entry;
@@ -115,7 +117,8 @@ pub(super) fn crontab(
     Ok(account_name(host, id, recorded_name)?.map(|user| Crontab::User(Some(user))))
 }
 
-/// Reads a file or crontab that holds parts. `None` if it does not exist.
+/// Reads and indexes a file or crontab that contains managed parts, such as lines or blocks. `None`
+/// if it does not exist.
 pub(super) fn read_container(
     host: &mut Host,
     id: &ResourceId,
@@ -134,7 +137,8 @@ pub(super) fn read_container(
     Ok(text.as_deref().map(PartIndex::new))
 }
 
-/// A cache of containers, so that each is read once for all of its parts.
+/// A cache of containers (files and crontabs with managed parts, such as lines), so that each is
+/// read once for all of its parts.
 #[derive(Default)]
 pub(super) struct Containers(HashMap<ResourceId, Option<PartIndex>>);
 
@@ -151,7 +155,8 @@ impl FoundPart<'_> {
 }
 
 impl Containers {
-    /// Looks for a part. Returns `None` if its container does not exist.
+    /// Looks for a managed part, such as a line. Returns `None` if its file or crontab does not
+    /// exist.
     pub(super) fn find(
         &mut self,
         host: &mut Host,
@@ -196,8 +201,8 @@ impl Containers {
         exists.unwrap_or(true)
     }
 
-    /// Returns the change to its container that would restore a part, if the part differs from its
-    /// record.
+    /// Returns the change to a file or crontab that would restore a part of it, such as a line, if
+    /// the part differs from its record.
     pub(super) fn part_difference(
         &mut self,
         host: &mut Host,

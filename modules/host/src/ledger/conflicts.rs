@@ -17,7 +17,8 @@ struct Claims<'a> {
     identities: HashSet<&'a str>,
 }
 
-fn pattern(task: &TaskRecord) -> Option<&str> {
+/// Returns the regular expression or search string by which a task selects lines.
+fn line_pattern(task: &TaskRecord) -> Option<&str> {
     ["regexp", "regex", "search_string"].iter().find_map(|name| task.argument(name))
 }
 
@@ -35,12 +36,13 @@ impl<'a> Claims<'a> {
                 if !claim.incidental || claim.id.is_named() && claim.id.container().is_none() {
                     *claims.named.entry(&claim.id).or_default() |= claim.aspects;
                 }
-                claims.patterns.extend(pattern(task).map(|pattern| (&claim.id, pattern)));
+                claims.patterns.extend(line_pattern(task).map(|pattern| (&claim.id, pattern)));
             }
         }
         claims
     }
 
+    /// Returns true if this deployment declares a file's whole content, or its absence.
     fn owns_content(&self, id: &ResourceId) -> bool {
         self.named.get(id).is_some_and(|aspects| {
             aspects.content || self.deployment.resources.get(id).is_some_and(|entry| entry.absent)
@@ -52,7 +54,7 @@ impl<'a> Claims<'a> {
     fn may_conflict(&self, task: &TaskRecord, id: &ResourceId) -> bool {
         let file = id.container().unwrap_or(id);
         let selects_same_line =
-            pattern(task).is_some_and(|pattern| self.patterns.contains(&(file, pattern)));
+            line_pattern(task).is_some_and(|pattern| self.patterns.contains(&(file, pattern)));
         let owns_our_file =
             task.claims.iter().any(|claim| claim.id == *id && claim.aspects.content)
                 && self.deployment.resources.contains_key(id);
@@ -78,20 +80,20 @@ fn conflicting_tasks<'a>(
     ledger: &'a Ledger,
     our_claims: &'a Claims<'a>,
 ) -> impl Iterator<Item = (&'a Deployment, Vec<&'a TaskRecord>)> {
-    let others =
+    let other_deployments =
         ledger.deployments.iter().filter(|other| other.project != our_claims.deployment.project);
     let is_conflicting = |task: &&TaskRecord| {
         !our_claims.identities.contains(&*task.identity)
             && task.claims.iter().any(|claim| our_claims.may_conflict(task, &claim.id))
     };
-    others
+    other_deployments
         .map(move |other| {
             (other, other.declared_tasks().filter(is_conflicting).collect::<Vec<_>>())
         })
         .filter(|(_, tasks)| !tasks.is_empty())
 }
 
-fn warning(kind: &str, name: &str, other: &Deployment, task: &TaskRecord) -> String {
+fn conflict_warning(kind: &str, name: &str, other: &Deployment, task: &TaskRecord) -> String {
     format!(
         "{kind} {name} is declared differently by the project {} (task `{}`, {})",
         other.project, task.name, task.place
@@ -118,7 +120,7 @@ pub(super) fn run_conflict_warnings(
                 our_claims.may_conflict(task, id) && our_claims.declares(id, change)
             });
             warnings.extend(
-                conflicts.map(|(_, change)| warning(&change.kind, &change.name, other, task)),
+                conflicts.map(|(_, change)| conflict_warning(&change.kind, &change.name, other, task)),
             );
         }
     }
@@ -163,7 +165,7 @@ pub(super) fn drift_conflict_warnings(
             warnings.extend(
                 satisfied
                     .filter_map(|id| deployment.resources.get(id))
-                    .map(|entry| warning(&entry.kind, &entry.name, other, task)),
+                    .map(|entry| conflict_warning(&entry.kind, &entry.name, other, task)),
             );
         }
     }

@@ -97,6 +97,8 @@ impl<'a> Checker<'a> {
         Checker { deployment, paths, containers: Containers::default(), reported: HashSet::new() }
     }
 
+    /// Checks one task for drift: compares its paths and file parts with the ledger, and plans the
+    /// task again if it has other state. Differences that were already reported are omitted.
     pub(super) fn check(
         &mut self,
         host: &mut Host,
@@ -105,7 +107,7 @@ impl<'a> Checker<'a> {
     ) -> TaskCheck {
         let mut result = TaskCheck::default();
         for claim in task.primary_claims() {
-            match self.compare(host, task, &claim.id) {
+            match self.compare_with_record(host, task, &claim.id) {
                 Ok(change) => {
                     result.differences.extend(change.map(|change| (claim.id.clone(), change)))
                 }
@@ -127,7 +129,7 @@ impl<'a> Checker<'a> {
                 None => result.unchecked = (!is_compared).then_some(NO_ARGUMENTS),
                 Some(Ok(changes)) => result
                     .differences
-                    .extend(changes.into_iter().filter_map(|change| self.uncompared(host, change))),
+                    .extend(changes.into_iter().filter_map(|change| self.without_compared_fields(host, change))),
                 Some(Err(ModuleError::Unknown(why)))
                     if why == CONTENT_NOT_RECORDED || task.claims.is_empty() =>
                 {
@@ -152,7 +154,9 @@ impl<'a> Checker<'a> {
         result
     }
 
-    fn compare(
+    /// Returns the change that would restore a path or file part to its recorded state. A path that
+    /// several tasks declare is compared for only one of them.
+    fn compare_with_record(
         &mut self,
         host: &mut Host,
         task: &TaskRecord,
@@ -186,9 +190,9 @@ impl<'a> Checker<'a> {
         })
     }
 
-    /// Reduces a change from a replay to what the comparison with the recorded state does not
-    /// cover.
-    fn uncompared(&self, host: &mut Host, mut change: Change) -> Option<(ResourceId, Change)> {
+    /// Takes a change from planning a task again, and drops the fields that `compare_with_record`
+    /// already checks. Returns `None` if nothing is left.
+    fn without_compared_fields(&self, host: &mut Host, mut change: Change) -> Option<(ResourceId, Change)> {
         if !is_path_kind(&change.kind) {
             return Some((ResourceId::named(&change.kind, &change.name), change));
         }
@@ -263,6 +267,7 @@ impl Ledger {
         report
     }
 
+    /// Adds the drifted tasks, unchecked tasks and conflicts of one project to `report`.
     fn check_deployment(
         &self,
         host: &mut Host,

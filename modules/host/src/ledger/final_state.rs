@@ -66,11 +66,11 @@ impl<'r> RunActivity<'r> {
         let changed_or_ran =
             |declaration: &Declaration| declaration.changed || declaration.ran_command;
         let has_side_effects = |candidate: &Declaration| {
-            let starts_or_installs = candidate
+            let changes_packages = candidate
                 .findings
                 .iter()
                 .any(|finding| finding.changed && finding.kind == "package");
-            candidate.ran_command || starts_or_installs
+            candidate.ran_command || changes_packages
         };
         let mut run = RunActivity {
             last_side_effect: declarations.iter().rposition(has_side_effects),
@@ -159,6 +159,7 @@ impl<'r> RunActivity<'r> {
         edited
     }
 
+    /// Updates a ledger entry with the current kind, permissions and content of its path.
     fn observe_path(
         &self,
         host: &mut Host,
@@ -182,13 +183,13 @@ impl<'r> RunActivity<'r> {
         }
         // A run that did not set an attribute must not hide a change that somebody made to it.
         let now = Permissions { mode: found.mode, uid: found.uid, gid: found.gid };
-        let (old, set) =
+        let (old, declared_aspects) =
             (entry.permissions.filter(|_| !is_complete).unwrap_or(now), activity.aspects);
         let choose = |is_set: bool, now: u32, old: u32| if is_set { now } else { old };
         entry.permissions = Some(Permissions {
-            mode: choose(set.mode, now.mode, old.mode),
-            uid: choose(set.owner, now.uid, old.uid),
-            gid: choose(set.group, now.gid, old.gid),
+            mode: choose(declared_aspects.mode, now.mode, old.mode),
+            uid: choose(declared_aspects.owner, now.uid, old.uid),
+            gid: choose(declared_aspects.group, now.gid, old.gid),
         });
         match found.kind {
             FileKind::Link if activity.sets_content || activity.is_created => {
@@ -239,8 +240,9 @@ impl<'r> RunActivity<'r> {
         Ok(PathState::Recorded)
     }
 
-    /// Replays the tasks whose result the rest of the run may have altered, and records the
-    /// differences as accepted. `edited` is the result of `record_state`.
+    /// Replans the tasks whose result the rest of the run may have altered, and records the
+    /// differences so that they are not reported as drift. `edited` is the result of
+    /// `record_state`.
     pub(super) fn record_baselines(
         &self,
         host: &mut Host,
@@ -279,8 +281,8 @@ impl<'r> RunActivity<'r> {
             }
             _ => self.resources.get(id).is_some_and(|activity| is_later(activity.last_change)),
         };
-        let is_rewritten = |(id, left): (&ResourceId, &Option<String>)| {
-            id.path().is_some_and(|path| mark(&path) != *left)
+        let is_rewritten = |(id, mark_after_task): (&ResourceId, &Option<String>)| {
+            id.path().is_some_and(|path| mark(&path) != *mark_after_task)
         };
         let marks =
             declaration.findings.iter().map(|finding| (&finding.claim.id, &finding.marks.1));
@@ -333,8 +335,8 @@ fn observe_named(
     Ok(!is_removed_path)
 }
 
-/// Indexes the positions of a run's tasks by identity and place, which stay valid when other tasks
-/// are forgotten.
+/// Indexes the positions of a run's tasks by argument digest and `file:line`, which stay valid when
+/// other tasks are forgotten.
 pub(super) fn positions_by_task(
     deployment: &Deployment,
     positions: &Positions,

@@ -136,7 +136,7 @@ struct Log {
     length: u64,
     /// Why the file cannot be read, if it exists but is damaged.
     damaged: Option<String>,
-    /// True if a guard has rolled back changes since the run started.
+    /// True if a rollback timer has rolled back changes since the run started.
     undone: bool,
     /// True if another process of the same run had written to the file when it was read.
     is_continued: bool,
@@ -155,10 +155,10 @@ fn short_hash(name: &str) -> String {
 /// root's.
 pub fn broken(project: &str) -> Vec<String> {
     let project_prefix = format!("{}.", short_hash(project));
-    let folders =
+    let directories =
         store::state_file_path("runs").into_iter().chain([PathBuf::from(ROOT_JOURNAL_DIR)]);
-    let names = folders
-        .filter_map(|folder| fs::read_dir(folder).ok())
+    let names = directories
+        .filter_map(|directory| fs::read_dir(directory).ok())
         .flatten()
         .flatten()
         .map(|entry| entry.file_name());
@@ -171,12 +171,12 @@ pub fn broken(project: &str) -> Vec<String> {
 
 /// Returns true if a rollback has run on this host since the journal `file` was created.
 fn was_rolled_back_since(file: &Path) -> bool {
-    let mark = store::state_file_path(LAST_ROLLBACK_FILE)
-        .and_then(|mark| fs::metadata(mark).ok()?.modified().ok());
+    let last_rollback = store::state_file_path(LAST_ROLLBACK_FILE)
+        .and_then(|last_rollback| fs::metadata(last_rollback).ok()?.modified().ok());
     // If the file system has no creation times, assume a rollback. The extra checks only cost time.
     let created_at = || fs::metadata(file).and_then(|file| file.created());
-    mark.is_some_and(|mark| {
-        file.exists() && created_at().map_or(true, |created_at| created_at <= mark)
+    last_rollback.is_some_and(|last_rollback| {
+        file.exists() && created_at().map_or(true, |created_at| created_at <= last_rollback)
     })
 }
 
@@ -197,7 +197,7 @@ fn path_fingerprint(path: &str) -> String {
 }
 
 /// Returns the name that a journal file gets once its run has succeeded.
-fn done(file: &Path) -> PathBuf {
+fn done_path(file: &Path) -> PathBuf {
     let mut name = file.as_os_str().to_owned();
     name.push(DONE);
     name.into()
@@ -231,7 +231,7 @@ impl Steps {
                 OpenOptions::new()
                     .append(true)
                     .open(file)
-                    .or_else(|_| OpenOptions::new().append(true).open(done(file)))?,
+                    .or_else(|_| OpenOptions::new().append(true).open(done_path(file)))?,
             );
         }
         Ok(())
@@ -263,7 +263,7 @@ impl Steps {
         };
         let mut declarations = Vec::new();
         for entry in store::state_file_path("runs")
-            .and_then(|folder| fs::read_dir(folder).ok())
+            .and_then(|directory| fs::read_dir(directory).ok())
             .into_iter()
             .flatten()
             .flatten()
@@ -305,7 +305,8 @@ impl Steps {
         self.next_declaration = declaration;
     }
 
-    /// Sets whether the next call of `write` stores the result of a probe.
+    /// Sets whether the next call of `write` stores the result of a probe: a read-only attempt at a
+    /// step that is sent before the earlier steps have finished.
     pub fn mark_next_as_probe(&mut self, is_probe: bool) {
         self.is_next_probe = is_probe;
     }
@@ -343,13 +344,13 @@ impl Steps {
         &mut self,
         step: &Step,
         response: &Response,
-        left: StepTraces,
+        traces: StepTraces,
         changed: bool,
         diverges: bool,
     ) -> Result<(), String> {
         let declaration = self.next_declaration.take();
         let Some(claim) = self.claim.clone() else { return Ok(()) };
-        let Some(mut done) = Done::of(step, response, left) else { return Ok(()) };
+        let Some(mut done) = Done::of(step, response, traces) else { return Ok(()) };
         done.changed |= changed;
         done.declaration = declaration;
         done.is_unconfirmed = self.is_next_probe;
@@ -376,7 +377,7 @@ impl Steps {
             let _ = log.append(&[Line::Closed], !has_succeeded);
             if has_succeeded {
                 // If the rename fails, the run looks resumable, but all of its steps are finished.
-                let _ = fs::rename(file, done(file));
+                let _ = fs::rename(file, done_path(file));
             }
         }
     }
@@ -385,12 +386,14 @@ impl Steps {
     pub fn forget(&mut self) {
         for (file, _) in self.logs.drain() {
             // The next run removes any leftovers.
-            let _ = fs::remove_file(done(&file));
+            let _ = fs::remove_file(done_path(&file));
         }
     }
 }
 
 impl Done {
+    /// Builds the journal entry for a finished step; `None` if the response is too large or cannot
+    /// be encrypted.
     fn of(step: &Step, response: &Response, (resources, seen): StepTraces) -> Option<Done> {
         let stored_response =
             Response { changes: Vec::new(), kept: Vec::new(), ..response.clone() };
@@ -421,6 +424,7 @@ impl Done {
         self.declaration.clone().or_else(|| self.seen.clone().map(version1::declaration_of))
     }
 
+    /// Decodes the stored response, decrypting it with the step's key if it is secret.
     fn response(&self, step: &Step) -> Option<Response> {
         let answer = if self.sealed {
             seal::decrypt(&step.key, self.answer.clone())?
@@ -437,7 +441,7 @@ impl Log {
         let mut log = Log { undone: was_rolled_back_since(file), ..Log::default() };
         let is_missing = |e: &io::Error| e.kind() == io::ErrorKind::NotFound;
         let (bytes, read_error) = match fs::read(file)
-            .or_else(|e| if is_missing(&e) { fs::read(done(file)) } else { Err(e) })
+            .or_else(|e| if is_missing(&e) { fs::read(done_path(file)) } else { Err(e) })
         {
             Ok(bytes) => (bytes, None),
             Err(e) if is_missing(&e) => return log,
@@ -448,7 +452,7 @@ impl Log {
             match messages::read_frame(&mut rest) {
                 Ok(Some(line)) => {
                     log.length = (bytes.len() - rest.len()) as u64;
-                    log.take(line);
+                    log.apply_entry(line);
                 }
                 Ok(None) => break None,
                 // The interruption may have truncated the last entry.
@@ -491,16 +495,16 @@ impl Log {
     }
 
     /// Applies one journal entry to the state in memory.
-    fn take(&mut self, line: Line) {
+    fn apply_entry(&mut self, line: Line) {
         match &line {
             Line::Began(id) => self.confirm_probes(id),
             Line::Done(done) if !done.is_unconfirmed => self.confirm_probes(&done.id),
             _ => {}
         }
-        let all = self.done.iter_mut();
+        let finished_steps = self.done.iter_mut();
         match line {
             Line::Begun(claim, boot) => {
-                all.for_each(|done| done.resumed = true);
+                finished_steps.for_each(|done| done.resumed = true);
                 self.begun = Some((claim, boot));
             }
             Line::Began(id) => drop(self.open.insert(id)),
@@ -512,11 +516,11 @@ impl Log {
                 self.done.push(*done);
             }
             Line::Stands(id) => {
-                all.filter(|done| done.id == id).for_each(|done| done.stands = true)
+                finished_steps.filter(|done| done.id == id).for_each(|done| done.stands = true)
             }
             Line::Left(paths) => self.left.extend(paths),
             Line::Only(ids) => self.done.retain(|done| !done.resumed || ids.contains(&done.id)),
-            Line::Closed => all.for_each(|done| done.closed = true),
+            Line::Closed => finished_steps.for_each(|done| done.closed = true),
         }
     }
 
@@ -529,26 +533,26 @@ impl Log {
         let (done, later) = (&self.done[at], &self.done[at + 1..]);
         let response = done.response(step)?;
         let has_changed =
-            |path: &str| self.left.get(path).is_some_and(|left| *left != path_fingerprint(path));
+            |path: &str| self.left.get(path).is_some_and(|fingerprint| *fingerprint != path_fingerprint(path));
         let touched =
             done.resources.iter().any(|resource| is_path(resource) && has_changed(&resource.name));
         // The effect of a later command on a resource is unknown, so such resources are not checked
-        // again. The exceptions are a reboot, which resets all transient state, and a guard's
+        // again. The exceptions are a reboot, which resets all transient state, and a timed
         // rollback, which may have reverted anything.
-        let is_lost = self.undone
+        let may_have_been_reset = self.undone
             || self.begun.as_ref().is_some_and(|(_, boot)| *boot != run_lock::boot_id());
         let is_last = |resource: &&Resource| {
             !later.iter().any(|done| done.resources.iter().any(|other| other.is(resource)))
         };
-        let open = done.resources.iter().filter(|resource| !is_path(resource)).filter(is_last);
-        let open =
-            open.filter(|_| is_lost || !later.iter().any(|done| done.ran)).cloned().collect();
+        let resources_to_recheck = done.resources.iter().filter(|resource| !is_path(resource)).filter(is_last);
+        let resources_to_recheck =
+            resources_to_recheck.filter(|_| may_have_been_reset || !later.iter().any(|done| done.ran)).cloned().collect();
         let earlier = Some(Earlier { finished: true, changed: done.changed, stands: done.stands });
         let finished = Finished {
             response: Response { earlier, ..response },
             seen: done.seen.clone(),
             touched,
-            open,
+            open: resources_to_recheck,
         };
         self.done[at].met = true;
         Some(finished)
@@ -560,20 +564,20 @@ impl Log {
         if self.out.is_some() {
             return Ok(());
         }
-        let folder = file.parent().unwrap_or(Path::new("/"));
-        fs::create_dir_all(folder)?;
-        fs::set_permissions(folder, Permissions::from_mode(0o755))?;
+        let directory = file.parent().unwrap_or(Path::new("/"));
+        fs::create_dir_all(directory)?;
+        fs::set_permissions(directory, Permissions::from_mode(0o755))?;
         if !self.is_continued {
             self.record_interrupted_steps();
         }
         if self.length > 0 && !file.exists() {
-            fs::rename(done(file), file)?;
+            fs::rename(done_path(file), file)?;
         }
         let file_name = file.file_name().and_then(|name| name.to_str()).unwrap_or_default();
-        let host = file_name.rfind('.').map_or(file_name, |end| &file_name[..=end]);
-        for entry in fs::read_dir(folder)?.flatten() {
+        let host_prefix = file_name.rfind('.').map_or(file_name, |end| &file_name[..=end]);
+        for entry in fs::read_dir(directory)?.flatten() {
             let name = entry.file_name().to_string_lossy().into_owned();
-            if name == file_name || !name.starts_with(host) || name.contains(store::DAMAGED) {
+            if name == file_name || !name.starts_with(host_prefix) || name.contains(store::DAMAGED) {
                 continue;
             }
             let mut log = Log::read(&entry.path());
@@ -589,15 +593,15 @@ impl Log {
         let header = Line::Begun(claim, run_lock::boot_id());
         if self.length == 0 {
             // Create the file atomically, because an empty journal is treated as damaged.
-            let new = folder.join(format!(".new-{}", std::process::id()));
+            let temporary_path = directory.join(format!(".new-{}", std::process::id()));
             let mut out = OpenOptions::new()
                 .write(true)
                 .create(true)
                 .truncate(true)
                 .mode(0o600)
-                .open(&new)?;
+                .open(&temporary_path)?;
             out.write_all(&messages::encode(&header)?)?;
-            fs::rename(&new, file)?;
+            fs::rename(&temporary_path, file)?;
             (self.out, self.is_begun) = (Some(OpenOptions::new().append(true).open(file)?), true);
             return Ok(());
         }
@@ -611,16 +615,16 @@ impl Log {
     /// Enters the finished steps of an interrupted run in the ledger, unless they are already
     /// there.
     fn record_interrupted_steps(&mut self) {
-        let open: Vec<&Done> = self.done.iter().filter(|done| !done.closed).collect();
+        let unrecorded: Vec<&Done> = self.done.iter().filter(|done| !done.closed).collect();
         let declarations: Vec<Declaration> =
-            open.iter().filter_map(|done| done.declaration()).collect();
+            unrecorded.iter().filter_map(|done| done.declaration()).collect();
         let host_of = |done: &&Done| {
             done.host.clone().or_else(|| Some(done.seen.as_ref()?.record.host.clone()))
         };
-        let (Some((claim, _)), Some(host)) = (&self.begun, open.iter().find_map(host_of)) else {
+        let (Some((claim, _)), Some(host)) = (&self.begun, unrecorded.iter().find_map(host_of)) else {
             return;
         };
-        let count = |which: fn(&Done) -> bool| open.iter().filter(|done| which(done)).count();
+        let count = |predicate: fn(&Done) -> bool| unrecorded.iter().filter(|done| predicate(done)).count();
         let (ok, changed, failed) =
             (count(|done| !done.failed), count(|done| done.changed), count(|done| done.failed));
         let hosts = vec![HostRun { host, ok, changed, failed, ..HostRun::default() }];
@@ -632,11 +636,11 @@ impl Log {
         self.done.iter_mut().for_each(|done| done.closed = true);
     }
 
-    /// Appends a finished step and its paths' fingerprints. `restart` first drops the old steps
+    /// Appends a finished step and its paths' fingerprints. `diverges` first drops the old steps
     /// that the resumed run has not reached.
-    fn add(&mut self, done: Done, restart: bool) -> io::Result<()> {
+    fn add(&mut self, done: Done, diverges: bool) -> io::Result<()> {
         let mut lines = Vec::new();
-        if restart && self.done.iter().any(|done| !done.met) {
+        if diverges && self.done.iter().any(|done| !done.met) {
             self.done.retain(|done| done.met);
             lines.push(Line::Only(self.done.iter().map(|done| done.id.clone()).collect()));
         }

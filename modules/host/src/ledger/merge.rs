@@ -130,20 +130,22 @@ impl Ledger {
                 last: runs.next().map(|run| run.began.clone()).unwrap_or_default(),
             }
         };
-        let others = self
+        let candidates = self
             .deployments
             .iter()
             .filter(|other| (other.project == our_name.project) != (other.host == our_name.host));
-        others.map(known).filter(|known| known.same > 0).collect()
+        candidates.map(known).filter(|known| known.same > 0).collect()
     }
 }
 
 impl Deployment {
+    /// Records the tasks that the run declared, and marks earlier records as skipped or dropped if
+    /// the run replaced or no longer declared them.
     fn merge(&mut self, report: &RunReport, declarations: &[(usize, &Declaration)]) -> Positions {
         let run = &report.run;
-        let own_run =
+        let host_run =
             run.hosts.iter().find(|host| host.host == self.host && run.project == self.project);
-        let is_complete = own_run.is_some_and(|host| host.complete);
+        let is_complete = host_run.is_some_and(|host| host.complete);
         let skipped_items = report.skipped.loops();
         let mut predecessors = Predecessors::new(&self.tasks, declarations);
         // The same task may run several times, as with `until`. Its record is at its last position.
@@ -213,7 +215,7 @@ impl Deployment {
         let count = tasks.len();
         self.tasks.extend(tasks);
         self.release_dropped_claims();
-        if own_run.is_some() {
+        if host_run.is_some() {
             self.merge_users(report, is_complete);
         }
         (self.tasks.len() - count..).zip(positions).collect()
@@ -244,6 +246,8 @@ impl Deployment {
         self.remove_unclaimed();
     }
 
+    /// Records the run's `become` users and delegated tasks. A complete run replaces the previous
+    /// lists; a partial run adds to them.
     fn merge_users(&mut self, report: &RunReport, is_complete: bool) {
         if is_complete {
             self.former_users.append(&mut self.users);
@@ -255,10 +259,12 @@ impl Deployment {
     }
 }
 
+/// Returns true for a path or crontab, which can contain managed parts such as lines.
 fn is_container(id: &ResourceId, entry: &Entry) -> bool {
     id.is_path() || entry.kind == super::model::CRONTAB
 }
 
+/// Returns true for a claim on an edit that cannot be located in its file.
 fn is_edit(claim: &Claim) -> bool {
     matches!(&claim.id, ResourceId::Named { kind, .. } if kind == EDIT)
 }
@@ -402,6 +408,8 @@ impl<'t> Predecessors<'t> {
         index
     }
 
+    /// Returns the earlier record of a task: the record with the same arguments, else with a common
+    /// resource, else with the same path, name or line.
     fn find(&mut self, declaration: &'t Declaration) -> Option<&'t TaskRecord> {
         let task = &declaration.task;
         let mut primary =
@@ -453,6 +461,8 @@ impl<'t> Replacements<'t> {
         }
     }
 
+    /// Returns true if the run's tasks with the same module and name declare every resource of
+    /// `old`.
     fn has_all_claims_of(&self, old: &TaskRecord) -> bool {
         !old.claims.is_empty()
             && old

@@ -191,7 +191,7 @@ pub(super) struct TaskRecord {
     /// The working directory of a task on the controller.
     #[serde(skip_serializing_if = "is_default")]
     pub(super) directory: Option<PathBuf>,
-    /// See `Request::declarer`.
+    /// A stable ID of the task; see `Request::declarer`.
     #[serde(skip_serializing_if = "is_default")]
     pub(super) declarer: String,
     /// The digest of the task's `path` or `dest`.
@@ -202,7 +202,7 @@ pub(super) struct TaskRecord {
     /// The run in which it last changed something.
     pub(super) set: String,
     pub(super) status: Status,
-    /// See `Run::clone`.
+    /// The repository clone that the task was applied from; see `Run::clone`.
     #[serde(skip_serializing_if = "is_default")]
     pub(super) clone: Option<String>,
     /// The play and name of each handler that it notifies.
@@ -358,6 +358,8 @@ impl Deployment {
         self.remove_unclaimed();
     }
 
+    /// Removes the entries of resources that no task refers to, either directly or by a part of
+    /// them.
     pub(super) fn remove_unclaimed(&mut self) {
         let claimed: HashSet<&ResourceId> =
             self.tasks.iter().flat_map(|task| &task.claims).map(|claim| &claim.id).collect();
@@ -414,6 +416,7 @@ impl ResourceId {
         if let ResourceId::Path(path) = self { Some(to_path(path)) } else { None }
     }
 
+    /// Returns the file or crontab that contains this part; `None` for any other resource.
     pub(super) fn container(&self) -> Option<&ResourceId> {
         if let ResourceId::Part { container, .. } = self { Some(container) } else { None }
     }
@@ -448,6 +451,7 @@ impl Content {
         }
     }
 
+    /// Returns true if `text` has the recorded digest.
     pub(super) fn is_text(&self, text: &str) -> bool {
         self.digest.as_ref().is_some_and(|recorded| *recorded == digest(text))
     }

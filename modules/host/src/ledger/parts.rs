@@ -149,7 +149,8 @@ impl PartIndex {
         }
     }
 
-    fn starts(&mut self, kind: &PartKind, key: &str) -> Vec<usize> {
+    /// Returns the indexes of the lines at which a part starts. `key` is the digest of its key.
+    fn start_lines(&mut self, kind: &PartKind, key: &str) -> Vec<usize> {
         // Markers are whole lines, so that all blocks can share one index.
         let kind = if matches!(kind, PartKind::Block(_)) { &PartKind::Lines(1) } else { kind };
         let index = self.starts.entry(kind.clone()).or_insert_with(|| {
@@ -167,11 +168,11 @@ impl PartIndex {
     /// Returns the line ranges of a part, in order. Among identical lines or blocks, only the last
     /// is returned, as in the modules that manage them.
     pub(super) fn find(&mut self, kind: &PartKind, key: &str) -> Vec<Range<usize>> {
-        let starts = self.starts(kind, key);
+        let starts = self.start_lines(kind, key);
         match kind {
             PartKind::Lines(count) => starts.last().map(|at| *at..at + count).into_iter().collect(),
             PartKind::Block(end) => {
-                let ends = self.starts(kind, end);
+                let ends = self.start_lines(kind, end);
                 let block =
                     |start: &usize| ends.iter().find(|end| *end > start).map(|end| *start..end + 1);
                 starts.iter().rev().find_map(block).into_iter().collect()

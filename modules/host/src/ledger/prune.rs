@@ -60,11 +60,11 @@ pub struct Retention {
 }
 
 impl Retention {
-    pub(super) fn for_now(reason: impl Into<String>) -> Retention {
+    pub(super) fn temporary(reason: impl Into<String>) -> Retention {
         Retention { reason: reason.into(), is_final: false }
     }
 
-    pub(super) fn forever(reason: impl Into<String>) -> Retention {
+    pub(super) fn permanent(reason: impl Into<String>) -> Retention {
         Retention { reason: reason.into(), is_final: true }
     }
 }
@@ -93,7 +93,7 @@ impl Orphan {
     }
 
     /// Orders removals so that nothing is removed while another orphan still needs it.
-    fn phase(&self) -> (u8, std::cmp::Reverse<usize>) {
+    fn removal_order(&self) -> (u8, std::cmp::Reverse<usize>) {
         let phase = match (self.entry.kind.as_str(), self.id.path()) {
             (_, Some(path))
                 if super::removal::unit_name(&path).is_some() && self.entry.kind != "directory" =>
@@ -176,7 +176,7 @@ impl<'a> Needs<'a> {
     }
 
     /// Returns true if these tasks need the resource `id` of `owner`.
-    pub(super) fn include(
+    pub(super) fn requires(
         &mut self,
         host: &mut Host,
         containers: &mut Containers,
@@ -197,10 +197,10 @@ impl<'a> Needs<'a> {
                 .into_iter()
                 .flatten()
                 .peekable();
-            let own_directory = same_name_paths.peek().and_then(|_| directory(&path));
+            let parent_inode = same_name_paths.peek().and_then(|_| directory(&path));
             return self.parent_directories.contains(&path)
-                || own_directory.is_some()
-                    && same_name_paths.any(|other| directory(other) == own_directory);
+                || parent_inode.is_some()
+                    && same_name_paths.any(|other| directory(other) == parent_inode);
         }
         let Some(container) = id.container() else { return false };
         let Some((&container, parts)) =
@@ -233,7 +233,7 @@ struct Search<'a> {
     containers: Containers,
     declared: Needs<'a>,
     skipped: Needs<'a>,
-    others: Vec<Needs<'a>>,
+    other_deployments: Vec<Needs<'a>>,
     /// The links that declared paths resolve through, and the targets of declared links.
     link_targets: HashSet<ResourceId>,
 }
@@ -260,7 +260,7 @@ impl Ledger {
         if claimants.is_empty() {
             return Vec::new();
         }
-        let others = self.deployments.iter().filter(|other| !std::ptr::eq(*other, deployment));
+        let other_deployments = self.deployments.iter().filter(|other| !std::ptr::eq(*other, deployment));
         let mut search = Search {
             ledger: self,
             run,
@@ -272,7 +272,7 @@ impl Ledger {
                 deployment,
                 deployment.tasks.iter().filter(|task| matches!(task.status, Status::Skipped(_))),
             ),
-            others: others.map(Needs::of_remaining_tasks).collect(),
+            other_deployments: other_deployments.map(Needs::of_remaining_tasks).collect(),
             link_targets: link_targets(host, deployment, declarations),
         };
         let mut orphans: Vec<Orphan> = claimants
@@ -290,13 +290,14 @@ impl Ledger {
             .filter(|orphan| orphan.entry.kind == "unit" && units.contains(&orphan.entry.name))
         {
             // The unit is removed with its file.
-            orphan.retention = Some(Retention::forever(""));
+            orphan.retention = Some(Retention::permanent(""));
         }
-        orphans.sort_by_cached_key(Orphan::phase);
+        orphans.sort_by_cached_key(Orphan::removal_order);
         orphans
     }
 }
 
+/// Returns the symlinks that declared paths resolve through, and the targets of declared symlinks.
 fn link_targets(
     host: &mut Host,
     deployment: &Deployment,
@@ -318,6 +319,8 @@ fn link_targets(
 }
 
 impl Search<'_> {
+    /// Describes a resource that the run did not declare. Returns `None` if it no longer exists, a
+    /// current task needs it, or it is not worth reporting.
     fn orphan(
         &mut self,
         host: &mut Host,
@@ -328,17 +331,17 @@ impl Search<'_> {
         let deployment = self.deployment;
         let entry = deployment.resources.get(id).filter(|entry| !entry.absent)?;
         let &(task, claim) = claims.first()?;
-        if self.declared.include(host, &mut self.containers, deployment, id)
+        if self.declared.requires(host, &mut self.containers, deployment, id)
             || !self.containers.may_exist(host, deployment, id, entry)
         {
             return None;
         }
         let is_companion = claim.incidental && task.primary_claims().next().is_some();
-        let retention = if self.skipped.include(host, &mut self.containers, deployment, id) {
+        let retention = if self.skipped.requires(host, &mut self.containers, deployment, id) {
             if entry.origin != Origin::Created || is_companion {
                 return None;
             }
-            Some(Retention::for_now("its task still exists, but this run did not evaluate it"))
+            Some(Retention::temporary("its task still exists, but this run did not evaluate it"))
         } else {
             self.retention(host, modules, id, entry, task)
         };
@@ -378,6 +381,7 @@ impl Search<'_> {
         })
     }
 
+    /// Returns why an undeclared resource must be kept, or `None` if it may be pruned.
     fn retention(
         &mut self,
         host: &mut Host,
@@ -389,12 +393,12 @@ impl Search<'_> {
         let deployment = self.deployment;
         if self.is_from_other_clone(task) {
             let reason = "another repository in a directory of the same name may declare it; name this project with `--project`";
-            return Some(Retention::for_now(reason));
+            return Some(Retention::temporary(reason));
         }
-        for needs in &mut self.others {
-            // A directory that holds another project's files stays because it is not empty.
+        for needs in &mut self.other_deployments {
+            // A directory that contains another project's files is kept because it is not empty.
             if (entry.kind != "directory" || needs.ids.contains(id))
-                && needs.include(host, &mut self.containers, deployment, id)
+                && needs.requires(host, &mut self.containers, deployment, id)
             {
                 let Deployment { project, host: name, .. } = needs.deployment;
                 let other = if *project == deployment.project {
@@ -402,25 +406,25 @@ impl Search<'_> {
                 } else {
                     format!("the project {project}")
                 };
-                return Some(Retention::for_now(format!("{other} declares it too")));
+                return Some(Retention::temporary(format!("{other} declares it too")));
             }
         }
         let cannot_undo =
-            || Some(Retention::forever(format!("prune cannot undo the module `{}`", task.module)));
+            || Some(Retention::permanent(format!("prune cannot undo the module `{}`", task.module)));
         match entry.origin {
             _ if matches!(entry.kind.as_str(), "unit" | "service") => {
-                return Some(Retention::forever(
+                return Some(Retention::permanent(
                     "prune only stops a service whose unit file this project created",
                 ));
             }
             Origin::Unknown => {
-                return Some(Retention::forever(
+                return Some(Retention::permanent(
                     "the record from an earlier release does not prove that this project created it",
                 ));
             }
-            Origin::Existing => return Some(Retention::forever("it was there before")),
+            Origin::Existing => return Some(Retention::permanent("it already existed before this project managed it")),
             Origin::Replaced => {
-                return Some(Retention::forever("it replaced a line that was there before"));
+                return Some(Retention::permanent("it replaced a line that already existed"));
             }
             Origin::Created => {}
         }
@@ -432,14 +436,14 @@ impl Search<'_> {
             _ if id.is_named() => task
                 .args
                 .is_none()
-                .then(|| Retention::forever("its arguments are secret, so they were not recorded")),
+                .then(|| Retention::permanent("its arguments are secret, so they were not recorded")),
             _ if id.is_path() && entry.removal == Removal::Never => cannot_undo(),
             _ if self.link_targets.contains(id) => {
-                Some(Retention::for_now("a declared path leads to it"))
+                Some(Retention::temporary("a declared path depends on it through a symlink"))
             }
             _ => self
                 .task_that_needs(host, modules, id)
-                .map(|name| Retention::for_now(format!("the task `{name}` relies on it"))),
+                .map(|name| Retention::temporary(format!("the task `{name}` relies on it"))),
         }
     }
 
@@ -497,14 +501,15 @@ impl Search<'_> {
     }
 }
 
+/// Returns why a package must be kept, if the ledger does not identify it reliably.
 fn package_retention(host: &mut Host, entry: &Entry, task: &TaskRecord) -> Option<Retention> {
     if entry.name.contains(MASK) {
-        return Some(Retention::forever("its name is secret, so it was not recorded"));
+        return Some(Retention::permanent("its name is secret, so it was not recorded"));
     }
     let ambiguous = host.packages().of_unclear_architecture(task.version1_resources.as_deref()?);
     let is_ambiguous = ambiguous.iter().any(|resource| resource.name == entry.name);
     is_ambiguous.then(|| {
-        Retention::forever("the ledger does not say for which architecture it was installed")
+        Retention::permanent("the ledger does not record its architecture")
     })
 }
 
@@ -522,6 +527,7 @@ fn change_name(host: &mut Host, (id, entry): (&ResourceId, &Entry)) -> String {
     }
 }
 
+/// Returns true if `name` is `path` once the symlinks in its parent directories are resolved.
 pub(super) fn resolves_to(host: &mut Host, name: &str, path: &Path) -> bool {
     let name = Path::new(name);
     name == path

@@ -41,7 +41,7 @@ pub fn undeclared(user: &str, run: &Run, seen: Vec<Seen>) -> Undeclared {
         Ok(ledger) => (ledger, None),
         Err(why) => (Ledger::default(), Some(why)),
     };
-    let is_own = |task: &&Task| {
+    let belongs_to_run = |task: &&Task| {
         run.hosts.iter().any(|host| {
             let matches_former_name = || {
                 host.formerly
@@ -54,11 +54,11 @@ pub fn undeclared(user: &str, run: &Run, seen: Vec<Seen>) -> Undeclared {
     let managed = ledger
         .tasks
         .iter()
-        .filter(is_own)
+        .filter(belongs_to_run)
         .flat_map(|task| &task.resources)
         .filter(|resource| !resource.absent)
         .count();
-    let (known, names) = (ledger.tasks.iter().filter(is_own).count(), ledger.known_as(run, &seen));
+    let (known, names) = (ledger.tasks.iter().filter(belongs_to_run).count(), ledger.known_as(run, &seen));
     let (tasks, others) = ledger.clone().undeclared(run, seen);
     let (doubtful, tasks): (Vec<Task>, Vec<Task>) =
         tasks.into_iter().partition(|task| ledger.is_doubtful(run, task));
@@ -111,16 +111,16 @@ pub fn rename(project: &str, to: Option<&str>) -> Result<usize, String> {
 /// Drops content differences from the changes of a task replayed from the ledger, for files that
 /// are still as the last run left them: a later task of that run may have edited them further.
 pub fn retain_touched(changes: &mut Vec<Change>) {
-    let is_text = |change: &Change| {
+    let changes_content = |change: &Change| {
         change.kind == "file"
             && change.action == Action::Update
             && change.fields.iter().any(|f| f.name == "content")
     };
-    if !changes.iter().any(is_text) {
+    if !changes.iter().any(changes_content) {
         return;
     }
     let Ok(ledger) = read() else { return };
-    let left = |name: &str| {
+    let is_unmodified = |name: &str| {
         let resources = ledger
             .tasks
             .iter()
@@ -131,7 +131,7 @@ pub fn retain_touched(changes: &mut Vec<Change>) {
         marked.any(|resource| mark(resource) == resource.mark)
     };
     changes.retain_mut(|change| {
-        if !is_text(change) || !left(&change.name) {
+        if !changes_content(change) || !is_unmodified(&change.name) {
             return true;
         }
         change.fields.retain(|field| field.name != "content");

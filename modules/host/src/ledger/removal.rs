@@ -14,7 +14,7 @@ use protocol::outcome::ModuleError;
 use protocol::value::{Map, Value};
 use std::path::Path;
 
-const CHANGED: &str = "it was changed since";
+const CHANGED: &str = "it was changed since the last apply";
 /// The maximum number of entries to list when a non-empty directory is kept.
 const MAX_NAMED_ENTRIES: usize = 3;
 const UNIT_DIRECTORIES: [&str; 4] = [
@@ -47,7 +47,7 @@ pub(super) fn unit_name(path: &Path) -> Option<String> {
     .then(|| name.to_owned())
 }
 
-fn absent(name: impl Into<Value>) -> Map {
+fn removal_arguments(name: impl Into<Value>) -> Map {
     Map::from_iter([("name".into(), name.into()), ("state".into(), "absent".into())])
 }
 
@@ -65,7 +65,7 @@ pub(super) fn prepare(
             (Some(retention), _) => Step::Keep(retention.clone()),
             (None, "package") if removes_packages => Step::Included,
             (None, "package") => {
-                Step::Keep(Retention::for_now("packages are removed with `--prune-packages`"))
+                Step::Keep(Retention::temporary("packages are removed with `--prune-packages`"))
             }
             (None, "user") => prepare_user(host, orphan)?,
             (None, "group") => prepare_group(host, orphan)?,
@@ -90,13 +90,14 @@ pub(super) fn prepare(
             if replay::differences(host, modules, &orphan.record)
                 .is_some_and(|changes| changes.is_ok_and(|all| all.iter().any(is_edit)))
             {
-                *step = Step::Keep(Retention::for_now(CHANGED));
+                *step = Step::Keep(Retention::temporary(CHANGED));
             }
         }
     }
     Ok(steps)
 }
 
+/// Prepares to remove a user, unless the account was modified or has joined another group.
 fn prepare_user(host: &mut Host, orphan: &Orphan) -> Result<Step, ModuleError> {
     let now = compare::profile(host, &orphan.change_name)?;
     if orphan
@@ -106,9 +107,9 @@ fn prepare_user(host: &mut Host, orphan: &Orphan) -> Result<Step, ModuleError> {
         .zip(now)
         .is_some_and(|(old, now)| old.fields != now.fields || !now.groups.is_subset(&old.groups))
     {
-        return Ok(Step::Keep(Retention::for_now(CHANGED)));
+        return Ok(Step::Keep(Retention::temporary(CHANGED)));
     }
-    let mut args = absent(&*orphan.change_name);
+    let mut args = removal_arguments(&*orphan.change_name);
     args.extend(
         orphan
             .record
@@ -121,9 +122,9 @@ fn prepare_user(host: &mut Host, orphan: &Orphan) -> Result<Step, ModuleError> {
 
 fn prepare_group(host: &mut Host, orphan: &Orphan) -> Result<Step, ModuleError> {
     if has_members(host, &orphan.change_name)? {
-        return Ok(Step::Keep(Retention::for_now("it still has members")));
+        return Ok(Step::Keep(Retention::temporary("it still has members")));
     }
-    Ok(Step::Run("group".into(), absent(&*orphan.change_name)))
+    Ok(Step::Run("group".into(), removal_arguments(&*orphan.change_name)))
 }
 
 /// Returns true if a group is the primary or a supplementary group of any user.
@@ -154,8 +155,8 @@ pub(super) fn has_members(host: &mut Host, name: &str) -> Result<bool, ModuleErr
     Ok(false)
 }
 
-/// Prepares to run the task with its inverse argument, provided that this changes nothing but the
-/// `orphans`.
+/// Prepares to run the task with its module's removal argument, such as `state: absent`, provided
+/// that this changes nothing but the `orphans`.
 fn prepare_inverse(
     host: &mut Host,
     modules: ModuleRegistry<'_>,
@@ -166,7 +167,7 @@ fn prepare_inverse(
     let Some((mut args, (name, value))) =
         orphan.record.arguments().zip((modules.traits)(module).prune_argument)
     else {
-        return Step::Keep(Retention::forever(format!("prune cannot undo the module `{module}`")));
+        return Step::Keep(Retention::permanent(format!("prune cannot undo the module `{module}`")));
     };
     args.insert(name.into(), value.into());
     if module == "firewall" {
@@ -188,7 +189,7 @@ fn prepare_inverse(
     };
     match replay::simulate(host, modules, &orphan.record, module, &args) {
         Ok(changes) if !changes.iter().all(is_removable) => {
-            Step::Keep(Retention::for_now("removing it would change other resources"))
+            Step::Keep(Retention::temporary("removing it would change other resources"))
         }
         // If the module fails, its real run reports that.
         _ => Step::Run(module.clone(), args),
@@ -206,14 +207,14 @@ fn prepare_packages(
         (0..orphans.len()).filter(|at| matches!(steps[*at], Step::Included)).collect();
     let primary: Vec<usize> = all.iter().copied().filter(|at| !orphans[*at].is_companion).collect();
     for at in &all {
-        steps[*at] = Step::Keep(Retention::for_now("another package depends on it"));
+        steps[*at] = Step::Keep(Retention::temporary("another package depends on it"));
     }
     for selection in [all, primary] {
         let Some(&first) = selection.first() else { continue };
         let names: Vec<&str> =
             selection.iter().map(|at| orphans[*at].change_name.as_str()).collect();
         let (record, args) =
-            (&orphans[first].record, absent(Value::list(names.iter().copied().map(Value::str))));
+            (&orphans[first].record, removal_arguments(Value::list(names.iter().copied().map(Value::str))));
         let is_selected = |change: &Change, all: &[Change]| {
             // Format 1 recorded `name` for `name:i386`. apt resolves it to that if the host has no
             // package of its own by that name.
@@ -251,7 +252,7 @@ pub(super) fn perform(
                     .crontab(&Crontab::User(Some(user.to_owned())))
                     .is_ok_and(|text| !text.trim().is_empty())
             {
-                host.warn(format!("the crontab of the removed user {user} stays: it has entries that this project did not create"));
+                host.warn(format!("the crontab of the removed user {user} is kept: it has entries that this project did not create"));
             }
             (modules.run)(host, module, args).map(|_| None)
         }
@@ -268,6 +269,7 @@ fn display_path<'a>(host: &mut Host, orphan: &'a Orphan, path: &'a Path) -> &'a 
     if resolves_to(host, &orphan.change_name, path) { Path::new(&orphan.change_name) } else { path }
 }
 
+/// Removes a line, block or other part of a file or crontab. Returns the reason if it is kept.
 fn remove_part(host: &mut Host, orphan: &Orphan) -> Result<Option<Retention>, ModuleError> {
     let ResourceId::Part { container, kind, key } = &orphan.id else { return Ok(None) };
     let Some(mut index) = compare::read_container(host, container, &orphan.container_name)? else {
@@ -283,7 +285,7 @@ fn remove_part(host: &mut Host, orphan: &Orphan) -> Result<Option<Retention>, Mo
         .as_ref()
         .is_some_and(|content| content.is_text(&index.text_of(&ranges)))
     {
-        return Ok(Some(Retention::for_now(CHANGED)));
+        return Ok(Some(Retention::temporary(CHANGED)));
     }
     let path = container.path().unwrap_or_default();
     let path = display_path(host, orphan, &path);
@@ -326,16 +328,19 @@ pub(super) fn delete(
     crontab.map(|crontab| host.converge_crontab(&crontab, &text, false)).transpose().map(drop)
 }
 
+/// Removes a crontab if it is empty. Returns the reason if it is kept.
 fn remove_crontab(host: &mut Host, orphan: &Orphan) -> Result<Option<Retention>, ModuleError> {
     let Some(crontab) = compare::crontab(host, &orphan.id, &orphan.entry.name)? else {
         return Ok(None);
     };
     if !host.crontab(&crontab)?.trim().is_empty() {
-        return Ok(Some(Retention::for_now("it has other entries")));
+        return Ok(Some(Retention::temporary("it has other entries")));
     }
     host.remove_empty_crontab(&crontab).map(|()| None)
 }
 
+/// Removes a file, link or directory, along with any systemd unit that it defines. Returns the
+/// reason if it is kept.
 fn remove_path(
     host: &mut Host,
     modules: ModuleRegistry<'_>,
@@ -343,12 +348,12 @@ fn remove_path(
     path: &Path,
 ) -> Result<Option<Retention>, ModuleError> {
     if let Some(reason) = reason_to_keep(host, orphan, path)? {
-        return Ok(Some(Retention::for_now(reason)));
+        return Ok(Some(Retention::temporary(reason)));
     }
     let path_as_written = display_path(host, orphan, path);
-    let is_own_unit = orphan.record.module == "systemd_unit" && orphan.record.args.is_some();
+    let is_from_unit_module = orphan.record.module == "systemd_unit" && orphan.record.args.is_some();
     let unit = unit_name(path).filter(|_| orphan.entry.kind != "directory" && host.runs_systemd());
-    match (orphan.record.arguments().filter(|_| is_own_unit && !orphan.is_unit_declared), unit) {
+    match (orphan.record.arguments().filter(|_| is_from_unit_module && !orphan.is_unit_declared), unit) {
         (Some(mut args), _) => {
             args.insert("state".into(), "absent".into());
             (modules.run)(host, "systemd_unit", &args)?;
@@ -361,7 +366,7 @@ fn remove_path(
             host.units(Scope::System).reload_manager()?;
         }
         (None, Some(unit)) => {
-            let mut args = absent(unit);
+            let mut args = removal_arguments(unit);
             args.extend(
                 path_as_written
                     .parent()
@@ -374,6 +379,7 @@ fn remove_path(
     Ok(None)
 }
 
+/// Returns why a path must not be removed in its current state, for example because it was edited.
 fn reason_to_keep(
     host: &mut Host,
     orphan: &Orphan,
@@ -387,7 +393,7 @@ fn reason_to_keep(
     if let Some(account) = &entry.account
         && compare::account_name(host, account, "")?.is_some()
     {
-        return Ok(Some("its account stays".into()));
+        return Ok(Some("its user account still exists".into()));
     }
     if found.kind == FileKind::Directory {
         let mut names = host.files().list(path)?.unwrap_or_default();
@@ -404,7 +410,7 @@ fn reason_to_keep(
             .is_some_and(|parent| parent.device != found.device);
         return Ok(match names.is_empty() {
             true => (is_mount_point && found.device != 0).then(|| "it is a mount point".to_owned()),
-            false => Some(format!("it holds {}{ellipsis}{ownership_warning}", names.join(", "))),
+            false => Some(format!("it contains {}{ellipsis}{ownership_warning}", names.join(", "))),
         });
     }
     if entry.removal == Removal::IfEmpty {

@@ -36,6 +36,7 @@ pub(super) fn plan(
     host.begin(false, task.environment.clone());
     host.mark_as_drift_check();
     host.limit(TIMEOUT);
+    // `unseen` means that the module's return values are not used.
     (host.task.is_check_only, host.is_uncounted, host.unseen) = (true, true, true);
     host.declarer.clone_from(&task.declarer);
     let previous = task.directory.as_ref().and_then(|directory| {

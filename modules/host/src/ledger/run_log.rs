@@ -43,7 +43,7 @@ impl RunLog {
 
     /// Adds what other agents of this user have declared in the same run. The journal has the true
     /// order.
-    fn add_shared(&mut self, steps: &mut Steps, run: &Run, has_siblings: bool) {
+    fn add_declarations_of_other_agents(&mut self, steps: &mut Steps, run: &Run, has_siblings: bool) {
         let mut all =
             if self.is_closed { Vec::new() } else { steps.shared_declarations(run, has_siblings) };
         if !all.is_empty() {
@@ -60,7 +60,7 @@ impl RunLog {
 
     /// Returns the run's declarations as the tasks of format 1.
     pub fn as_version1(&mut self, steps: &mut Steps, run: &Run) -> Vec<protocol::ledger::Seen> {
-        self.add_shared(steps, run, true);
+        self.add_declarations_of_other_agents(steps, run, true);
         self.declarations.iter().filter_map(version1::declaration_to_seen).collect()
     }
 
@@ -89,7 +89,7 @@ impl RunLog {
                 Ok(with_answer(response, &self.inspect(host, modules, steps, &report)?))
             }
             Query::Needed(report, orphans) => {
-                Ok(with_answer(response, &self.needed(host, steps, &report, &orphans)?))
+                Ok(with_answer(response, &self.needed_orphans(host, steps, &report, &orphans)?))
             }
             Query::Remove { owner, orphans, removes_packages } => {
                 let (response, kept) =
@@ -118,6 +118,8 @@ impl RunLog {
         })
     }
 
+    /// Merges the run into an in-memory copy of the ledger, and returns the resulting orphans,
+    /// conflicts and counts.
     fn inspect(
         &mut self,
         host: &mut Host,
@@ -126,7 +128,7 @@ impl RunLog {
         report: &RunReport,
     ) -> Result<Inspection, String> {
         let run = &report.run;
-        self.add_shared(steps, run, report.has_several_connections);
+        self.add_declarations_of_other_agents(steps, run, report.has_several_connections);
         let mut ledger = storage::read()?;
         let user = host.names().user_name(rustix::process::geteuid().as_raw()).unwrap_or_default();
         let mut inspection = Inspection {
@@ -136,17 +138,17 @@ impl RunLog {
         };
         let Some(host_run) = run.hosts.first() else { return Ok(inspection) };
         let name = Name { project: run.project.clone(), host: host_run.host.clone() };
-        let is_own = |other: &&Deployment| {
+        let belongs_to_run = |other: &&Deployment| {
             [&name]
                 .into_iter()
                 .chain(&host_run.formerly)
                 .any(|n| n.project == other.project && n.host == other.host)
         };
-        inspection.managed = ledger.deployments.iter().filter(is_own).map(count_resources).sum();
+        inspection.managed = ledger.deployments.iter().filter(belongs_to_run).map(count_resources).sum();
         for deployment in
             ledger.deployments.iter().filter(|candidate| !candidate.resources.is_empty())
         {
-            if is_own(&deployment) {
+            if belongs_to_run(&deployment) {
                 let tasks = deployment.tasks.iter().filter(|task| !task.claims.is_empty());
                 inspection
                     .roles
@@ -196,14 +198,16 @@ impl RunLog {
         DeclaredAccounts(users.chain(key_owners.map(digest)).collect())
     }
 
-    fn needed(
+    /// Returns the indexes of the orphans from another user's ledger that tasks in this ledger
+    /// need.
+    fn needed_orphans(
         &mut self,
         host: &mut Host,
         steps: &mut Steps,
         report: &RunReport,
         orphans: &[Orphan],
     ) -> Result<Vec<usize>, String> {
-        self.add_shared(steps, &report.run, report.has_several_connections);
+        self.add_declarations_of_other_agents(steps, &report.run, report.has_several_connections);
         let mut ledger = storage::read()?;
         ledger.merge(report, &self.declarations);
         let mut needs: Vec<Needs<'_>> =
@@ -212,11 +216,13 @@ impl RunLog {
         let mut is_needed = |orphan: &Orphan| {
             needs
                 .iter_mut()
-                .any(|needs| needs.include(host, &mut containers, &unknown_owner, &orphan.id))
+                .any(|needs| needs.requires(host, &mut containers, &unknown_owner, &orphan.id))
         };
         Ok((0..orphans.len()).filter(|index| is_needed(&orphans[*index])).collect())
     }
 
+    /// Plans or performs the removal of one task's orphans. Returns the response and the orphans
+    /// that are kept.
     fn remove(
         &mut self,
         host: &mut Host,
@@ -301,7 +307,7 @@ impl RunLog {
         steps: &mut Steps,
         run: Run,
     ) -> Result<(), String> {
-        self.add_shared(
+        self.add_declarations_of_other_agents(
             steps,
             &run,
             self.report.as_ref().is_none_or(|report| report.has_several_connections),
@@ -360,6 +366,7 @@ fn finish_module_run(host: &mut Host, request: &Request, status: Status) -> Resp
     }
 }
 
+/// Plans or performs one step of `engine undo`, and syncs the files that it has written.
 fn undo_step(
     host: &mut Host,
     modules: ModuleRegistry<'_>,
@@ -446,8 +453,8 @@ impl Ledger {
     }
 
     fn undo_history(&self, host: &mut Host, owner: &Name) -> UndoHistory {
-        let own_runs = self.runs.iter().filter(|recorded| recorded.run.project == owner.project);
-        let recorded = own_runs.filter_map(|RecordedRun { run, is_undo, .. }| {
+        let project_runs = self.runs.iter().filter(|recorded| recorded.run.project == owner.project);
+        let recorded = project_runs.filter_map(|RecordedRun { run, is_undo, .. }| {
             let host_run = run.hosts.iter().find(|host_run| host_run.host == owner.host)?;
             Some(LedgerRun {
                 id: run.id.clone(),
@@ -476,12 +483,15 @@ impl Ledger {
         })
     }
 
+    /// Records a run's tasks and the final state of their resources, and forgets the
+    /// `handled_orphans`. Adds the run to the history if it changed something, failed, or has a new
+    /// commit or other tasks.
     pub(super) fn record_run(
         &mut self,
         host: &mut Host,
         report: &RunReport,
         declarations: &[Declaration],
-        settled: &[(Name, ResourceId)],
+        handled_orphans: &[(Name, ResourceId)],
         outcome: RunOutcome<'_>,
     ) {
         let run = &report.run;
@@ -506,11 +516,11 @@ impl Ledger {
         for (index, positions) in self.merge(report, declarations) {
             let deployment = &mut self.deployments[index];
             let positions = positions_by_task(deployment, &positions);
-            let is_own =
+            let is_this_deployment =
                 |name: &Name| name.project == deployment.project && name.host == deployment.host;
-            let settled =
-                settled.iter().filter(|(name, _)| is_own(name)).map(|(_, id)| id.clone()).collect();
-            deployment.forget(&settled);
+            let handled_orphans =
+                handled_orphans.iter().filter(|(name, _)| is_this_deployment(name)).map(|(_, id)| id.clone()).collect();
+            deployment.forget(&handled_orphans);
             let is_complete = run
                 .hosts
                 .iter()

@@ -58,7 +58,7 @@ impl TaskSecrets {
 
     /// Returns the secrets in a name. A whole path that was rendered from another secret is left
     /// out.
-    fn within(&self, name: &str) -> Vec<&str> {
+    fn secrets_in(&self, name: &str) -> Vec<&str> {
         let occurs = |text: &&str| {
             if text.len() < MIN_SECRET_BYTES { *text == name } else { name.contains(text) }
         };
@@ -75,13 +75,13 @@ impl TaskSecrets {
     }
 
     pub(super) fn mask(&self, name: &str) -> String {
-        self.within(name)
+        self.secrets_in(name)
             .into_iter()
             .fold(name.to_owned(), |name, secret| name.replace(secret, MASK))
     }
 
     /// Returns true if `piece` is a substring of a secret.
-    pub(super) fn include(&self, piece: &str) -> bool {
+    pub(super) fn any_contains(&self, piece: &str) -> bool {
         self.texts.iter().flatten().any(|secret| secret.contains(piece))
     }
 
@@ -98,7 +98,7 @@ impl TaskSecrets {
     /// Returns the components of a path from the first to the last that overlaps a secret.
     pub(super) fn components_in(&self, path: &str) -> Option<String> {
         let spans = self
-            .within(path)
+            .secrets_in(path)
             .into_iter()
             .flat_map(|secret| path.match_indices(secret.trim_matches('/')));
         let (start, end) = spans

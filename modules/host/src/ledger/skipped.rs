@@ -50,7 +50,8 @@ pub(super) fn file_of(place: &str) -> &str {
 }
 
 impl SkippedTask {
-    fn may_be(&self, recorded: &Recorded<'_>) -> bool {
+    /// Returns true if this may be the recorded task, judging by its name, location or target.
+    fn may_match(&self, recorded: &Recorded<'_>) -> bool {
         let without_role = recorded.name.rsplit(" : ").next().unwrap_or(recorded.name);
         let is_same_file = file_of(&self.place) == file_of(recorded.place);
         let is_same_module = self
@@ -122,7 +123,7 @@ impl SkippedTasks {
         };
         let may_be_included = !self.includes.is_empty()
             && (!self.visited_files.contains(file) || self.includes.iter().any(matches_target));
-        may_be_included || self.tasks.iter().any(|task| task.may_be(recorded))
+        may_be_included || self.tasks.iter().any(|task| task.may_match(recorded))
     }
 
     /// Returns each loop that skipped items, with one digest of those items.
@@ -141,18 +142,19 @@ impl SkippedTasks {
 pub(super) struct SkippedItems<'a>(Vec<(&'a SkippedTask, String)>);
 
 impl SkippedItems<'_> {
+    /// Returns the digest of the items that the loop at this `file:line` has skipped.
     pub(super) fn at(&self, place: &str) -> Option<String> {
         self.0.iter().find(|(task, _)| task.place == place).map(|(_, items)| items.clone())
     }
 
     /// Returns true if a recorded item may be skipped now. It cannot be if its loop skips the same
-    /// items as it did `previous_items`.
+    /// items as before, whose digest is `previous_items`.
     pub(super) fn may_contain(
         &self,
         recorded: &Recorded<'_>,
         previous_items: Option<&String>,
     ) -> bool {
-        let mut loops = self.0.iter().filter(|(task, _)| task.may_be(recorded)).peekable();
+        let mut loops = self.0.iter().filter(|(task, _)| task.may_match(recorded)).peekable();
         loops.peek().is_some() && loops.all(|(_, items)| Some(items) != previous_items)
     }
 }

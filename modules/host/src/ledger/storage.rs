@@ -60,7 +60,7 @@ pub(super) fn update<T>(change: impl FnOnce(&mut Ledger) -> T) -> Result<Option<
     Ok(result)
 }
 
-/// Records that a managed file holds a secret again.
+/// Records that a managed file contains a secret again.
 pub(super) fn mark_secret(path: &Path) -> Result<(), String> {
     let id = ResourceId::of_path(path);
     update(|ledger| {
@@ -134,6 +134,7 @@ pub(crate) fn rename(project: &str, to: Option<&str>) -> Result<usize, String> {
 }
 
 impl Ledger {
+    /// Migrates a ledger that has just been read, restores its secret paths and resolves symlinks.
     fn prepare(&mut self) {
         self.migrate();
         self.reveal_secret_paths();

@@ -61,7 +61,7 @@ pub(super) struct Finding {
     /// True if the task has enforced the entire content.
     pub(super) sets_content: bool,
     pub(super) removal: Removal,
-    /// The file's mark before and after the task.
+    /// The file's size and modification time before and after the task.
     pub(super) marks: (Option<String>, Option<String>),
     /// The line that this one has overwritten.
     pub(super) replaces: Option<ResourceId>,
@@ -162,8 +162,9 @@ impl TrackedTask {
         })
     }
 
-    fn path(&mut self, at: &Path, kind: &str, name: &Path, existed: bool) -> &mut Finding {
-        let id = ResourceId::of_path(at);
+    /// Returns the task's record of a path, adding it on first use. `name` is the path as written.
+    fn path_finding(&mut self, resolved_path: &Path, kind: &str, name: &Path, existed: bool) -> &mut Finding {
+        let id = ResourceId::of_path(resolved_path);
         let is_live = self.is_live;
         self.findings.entry(id.clone()).or_insert_with(|| {
             let mut finding = Finding::new(
@@ -172,12 +173,13 @@ impl TrackedTask {
                 shown_path(&name.components().collect::<PathBuf>()),
                 existed,
             );
-            finding.marks.0 = (is_live && existed).then(|| mark(at)).flatten();
+            finding.marks.0 = (is_live && existed).then(|| mark(resolved_path)).flatten();
             finding
         })
     }
 
-    fn named(&mut self, kind: &str, name: &str, existed: bool) -> &mut Finding {
+    /// Returns the task's record of a resource other than a path, adding it on first use.
+    fn named_finding(&mut self, kind: &str, name: &str, existed: bool) -> &mut Finding {
         let id = ResourceId::named(kind, name);
         self.findings
             .entry(id.clone())
@@ -186,7 +188,7 @@ impl TrackedTask {
 
     /// Records that the task manages a part, such as a line, of a file or crontab whose previous
     /// content was `before`.
-    fn part(&mut self, container: ResourceId, before: &str, part: &Part, is_secret: bool) {
+    fn record_part(&mut self, container: ResourceId, before: &str, part: &Part, is_secret: bool) {
         let Some(container_entry) = self.findings.get_mut(&container) else { return };
         container_entry.removal = Removal::IfEmpty;
         let container_entry = if container.is_path() {
@@ -201,7 +203,7 @@ impl TrackedTask {
         };
         // The text of a line is its name.
         let is_name_secret = is_secret && matches!(part.kind, PartKind::Lines(_))
-            || self.secrets.include(&part.label.1);
+            || self.secrets.any_contains(&part.label.1);
         let name = if is_name_secret {
             super::secret_names::MASK.to_owned()
         } else {
@@ -269,7 +271,7 @@ impl TrackedTask {
         }
         declaration.add_unlocated_edits(args);
         declaration.task.check =
-            if is_repeatable { Check::Replay } else { declaration.check(traits, args) };
+            if is_repeatable { Check::Replay } else { declaration.drift_check_method(traits, args) };
         declaration.task.location = ["path", "dest"]
             .iter()
             .find_map(|name| args.get(*name))
@@ -298,7 +300,9 @@ impl Declaration {
         self.findings.extend(edits);
     }
 
-    fn check(&self, traits: &ModuleTraits, args: &Map) -> Check {
+    /// Chooses how drift is detected for this task: from the recorded state alone, by planning the
+    /// task again, or not at all.
+    fn drift_check_method(&self, traits: &ModuleTraits, args: &Map) -> Check {
         let has_only_paths = !self.findings.is_empty()
             && self.findings.iter().all(|finding| finding.claim.id.is_path());
         let is_recorded_whole =
@@ -317,6 +321,8 @@ pub(super) fn edit_id(task: &TaskRecord, file: &str) -> ResourceId {
     ResourceId::named(EDIT, &format!("{} {file}", task.identity))
 }
 
+/// Returns the arguments to store in the ledger; `None` if they are secret, too large, or of no use
+/// to a drift check.
 fn recorded_arguments(
     declaration: &Declaration,
     args: &Map,
@@ -401,7 +407,7 @@ impl Host {
         let is_secret = self.secret || self.holds_secret(path);
         self.tracker()
             .into_iter()
-            .for_each(|tracker| tracker.part(container.clone(), before, part, is_secret));
+            .for_each(|tracker| tracker.record_part(container.clone(), before, part, is_secret));
         Ok(())
     }
 
@@ -425,7 +431,7 @@ impl Host {
             tracker.findings.entry(id.clone()).or_insert_with(|| {
                 Finding::new(id.clone(), CRONTAB, Crontab::name(user), !before.is_empty())
             });
-            tracker.part(id, before, part, is_secret);
+            tracker.record_part(id, before, part, is_secret);
         }
         Ok(())
     }
@@ -440,12 +446,12 @@ impl Host {
             && !is_link
             && !matches!(desired.entry, Some(Entry::Absent | Entry::Hard(_)));
         let mut links = Vec::new();
-        let at = self.files().resolve_recording_links(path, follow, &mut links)?;
+        let resolved_path = self.files().resolve_recording_links(path, follow, &mut links)?;
         // The module may have followed a link itself.
         if let Some(written) = self.task.requested_paths.get(path).cloned() {
             self.files().resolve_recording_links(&written, true, &mut links)?;
         }
-        let found = self.files().stat_resolved(&at)?.map(|stat| stat.kind);
+        let found = self.files().stat_resolved(&resolved_path)?.map(|stat| stat.kind);
         let kind = match desired.entry {
             Some(Entry::File(_) | Entry::Hard(_)) => FileKind::File,
             Some(Entry::Directory) => FileKind::Directory,
@@ -456,7 +462,7 @@ impl Host {
         let Some(tracker) = self.tracker() else { return Ok(()) };
         tracker.declaration.links.extend(links.iter().map(|(link, _)| ResourceId::of_path(link)));
         let owns_files = tracker.traits.owns_files;
-        let finding = tracker.path(&at, kind.word(), path, found.is_some());
+        let finding = tracker.path_finding(&resolved_path, kind.word(), path, found.is_some());
         kind.word().clone_into(&mut finding.kind);
         finding.claim.incidental = !owns_files;
         finding.absent = matches!(desired.entry, Some(Entry::Absent));
@@ -477,11 +483,11 @@ impl Host {
         Ok(())
     }
 
-    /// Records a change to the path `at`, whose links are resolved.
-    pub(crate) fn track_path_change(&mut self, at: &Path, change: &Change) {
+    /// Records a change to a path whose links are resolved.
+    pub(crate) fn track_path_change(&mut self, resolved_path: &Path, change: &Change) {
         if let Some(tracker) = self.tracker() {
-            let finding = tracker.path(
-                at,
+            let finding = tracker.path_finding(
+                resolved_path,
                 &change.kind,
                 Path::new(&change.name),
                 change.action != Action::Create,
@@ -494,13 +500,13 @@ impl Host {
     pub(crate) fn track_external_path_change(&mut self, change: &Change) {
         if is_path_kind(&change.kind)
             && change.action != Action::Run
-            && let Ok(at) = self.files().resolve_recording_links(
+            && let Ok(resolved_path) = self.files().resolve_recording_links(
                 Path::new(&change.name),
                 false,
                 &mut Vec::new(),
             )
         {
-            self.track_path_change(&at, change);
+            self.track_path_change(&resolved_path, change);
         }
     }
 
@@ -527,22 +533,26 @@ impl Host {
         }
     }
 
-    pub(crate) fn track_read(&mut self, at: &Path) {
+    /// Records that the task has read a file, so that prune can check whether the task needs it.
+    pub(crate) fn track_read(&mut self, resolved_path: &Path) {
         if let Some(tracker) = self
             .tracker()
             .filter(|tracker| !tracker.traits.owns_files && tracker.declaration.owner.is_some())
         {
-            tracker.declaration.reads.insert(ResourceId::of_path(at));
+            tracker.declaration.reads.insert(ResourceId::of_path(resolved_path));
         }
     }
 
+    /// Records that the task declares a resource other than a path.
     pub(crate) fn track_declared(&mut self, kind: &str, name: &str, absent: bool) {
         if let Some(tracker) = self.tracker().filter(|_| !is_path_kind(kind)) {
-            let finding = tracker.named(kind, name, !absent);
+            let finding = tracker.named_finding(kind, name, !absent);
             (finding.claim.incidental, finding.absent) = (false, absent);
         }
     }
 
+    /// Records that the task has run a command or made a change. Paths are recorded separately, by
+    /// `track_path_change`.
     pub(crate) fn track_change(&mut self, change: &Change) {
         let Some(tracker) = self.tracker() else { return };
         if change.action == Action::Run {
@@ -558,7 +568,7 @@ impl Host {
                 .filter(|finding| finding.kind == CRONTAB)
                 .for_each(|finding| finding.changed = true);
         } else if !is_path_kind(&change.kind) && change.kind != PACKAGE_LISTS {
-            let finding = tracker.named(&change.kind, &change.name, existed);
+            let finding = tracker.named_finding(&change.kind, &change.name, existed);
             if !finding.changed {
                 finding.existed = existed;
             }

@@ -80,6 +80,7 @@ fn entries(
     entries
 }
 
+/// Returns the digest of a task's `path` or `dest` argument.
 fn location(args: Option<&serde_json::Value>) -> Option<String> {
     ["path", "dest"].iter().find_map(|name| args?.get(name)?.as_str()).map(digest)
 }
@@ -178,6 +179,7 @@ fn resource_of(entry: &Entry) -> Resource {
     }
 }
 
+/// Converts a task's record to format 1.
 fn task_of(deployment: &Deployment, task: &TaskRecord) -> v1::Task {
     let entry = |id: &ResourceId| deployment.resources.get(id);
     let created_parts = task
@@ -285,6 +287,7 @@ pub(crate) fn declaration_of(seen: Seen) -> Declaration {
     }
 }
 
+/// Converts a declaration to format 1's record of a task that ran; `None` if it declares nothing.
 pub(crate) fn declaration_to_seen(declaration: &Declaration) -> Option<Seen> {
     let (Name { project, host }, task) = (declaration.owner.clone()?, declaration.task.clone());
     let resource = |finding: &Finding| {
@@ -312,6 +315,7 @@ pub(crate) fn declaration_to_seen(declaration: &Declaration) -> Option<Seen> {
     })
 }
 
+/// Returns the resources that pruning a format 1 task has removed, each with its project and host.
 pub(super) fn removed_resources(undone: &Undone) -> Vec<(Name, ResourceId)> {
     let name = Name { project: undone.task.project.clone(), host: undone.task.host.clone() };
     let removed = undone

@@ -21,27 +21,27 @@ pub fn own_key() -> Option<Vec<u8>> {
     store::read::<Vec<u8>>(&file).ok().filter(|key| key.len() == 32)
 }
 
-fn key(bytes: &[u8]) -> Option<LessSafeKey> {
-    UnboundKey::new(&CHACHA20_POLY1305, bytes).ok().map(LessSafeKey::new)
+fn key(key_bytes: &[u8]) -> Option<LessSafeKey> {
+    UnboundKey::new(&CHACHA20_POLY1305, key_bytes).ok().map(LessSafeKey::new)
 }
 
-/// Encrypts `text` with ChaCha20-Poly1305 under the 32-byte key `bytes`, and prepends the random
-/// nonce. `None` if the key's length is wrong or no random numbers are available.
-pub(super) fn encrypt(bytes: &[u8], mut text: Vec<u8>) -> Option<Vec<u8>> {
+/// Encrypts `text` with ChaCha20-Poly1305 under the 32-byte key `key_bytes`, and prepends the
+/// random nonce. `None` if the key's length is wrong or no random numbers are available.
+pub(super) fn encrypt(key_bytes: &[u8], mut text: Vec<u8>) -> Option<Vec<u8>> {
     let mut nonce = [0; NONCE_LEN];
     SystemRandom::new().fill(&mut nonce).ok()?;
-    key(bytes)?
+    key(key_bytes)?
         .seal_in_place_append_tag(Nonce::assume_unique_for_key(nonce), Aad::empty(), &mut text)
         .ok()?;
     Some([&nonce[..], &text].concat())
 }
 
-/// Decrypts what `close` encrypted with the key `bytes`. `None` if the key is wrong or the data
-/// damaged.
-pub(super) fn decrypt(bytes: &[u8], sealed: Vec<u8>) -> Option<Vec<u8>> {
-    let (nonce, text) = sealed.split_at_checked(NONCE_LEN)?;
+/// Decrypts what `encrypt` encrypted with the key `key_bytes`. `None` if the key is wrong or the
+/// data damaged.
+pub(super) fn decrypt(key_bytes: &[u8], ciphertext: Vec<u8>) -> Option<Vec<u8>> {
+    let (nonce, text) = ciphertext.split_at_checked(NONCE_LEN)?;
     let mut text = text.to_vec();
-    let plaintext = key(bytes)?
+    let plaintext = key(key_bytes)?
         .open_in_place(Nonce::try_assume_unique_for_key(nonce).ok()?, Aad::empty(), &mut text)
         .ok()?;
     Some(plaintext.to_vec())

@@ -135,6 +135,8 @@ impl Host {
         self.memory.agent.set(capture);
     }
 
+    /// Takes the cached undo log writer if it belongs to this run, and otherwise opens the run's
+    /// log.
     fn take_writer(&mut self, argument: &Value) -> Result<Option<Writer>, String> {
         let recording: Recording = decode(Some(argument))?;
         match self.memory.agent.take::<Writer>() {
@@ -336,6 +338,7 @@ impl Recorder<'_> {
         resolved.inspect_err(|error| self.add_error(&path.display().to_string(), error)).ok()
     }
 
+    /// Logs a change whose old and new states are both known already.
     fn add_transition(&mut self, resource: Resource, before: State, after: State) {
         if self.is_public(&resource, &after) {
             let (is_secret, unsaved) = (false, None);
@@ -350,6 +353,7 @@ impl Recorder<'_> {
         }
     }
 
+    /// Logs that the boolean attribute `name` is toggled.
     fn add_flag(&mut self, resource: Resource, name: &str, was_on: bool) {
         let state = |is_on: bool| Some(fields([(name, is_on.to_string())]));
         self.add_transition(resource, state(was_on), state(!was_on));
@@ -361,6 +365,7 @@ impl Recorder<'_> {
         }
     }
 
+    /// Records a path's state before a change, with everything below it if the content may change.
     fn watch_path(&mut self, at: &Path, detail: Detail) {
         let resource = path_resource(at);
         if detail.content && at.symlink_metadata().is_ok_and(|metadata| metadata.is_dir()) {
@@ -479,6 +484,7 @@ impl Recorder<'_> {
         }
     }
 
+    /// Records what an undo needs to revert a change, or logs the change as irreversible.
     fn add_change(&mut self, change: &Change) {
         let Change { kind, name, .. } = change;
         if self
@@ -540,6 +546,7 @@ impl Recorder<'_> {
         }
     }
 
+    /// Logs a service's restarts, and changes to whether it is running, enabled or masked.
     fn add_service(&mut self, service: Resource, change: &Change) {
         for changed in &change.fields {
             let was_running = matches!(
@@ -568,6 +575,8 @@ impl Recorder<'_> {
         self.add_restart(&Resource::Ufw, true);
     }
 
+    /// Records a user's state before a change. For a creation or removal, this includes the user's
+    /// group, home directory and mailbox.
     fn watch_user(&mut self, change: &Change) {
         self.watch(Resource::User(change.name.clone()), Detail::CONTENT);
         if change.action == Action::Update {
@@ -586,6 +595,7 @@ impl Recorder<'_> {
         }
     }
 
+    /// Records a group's state before a change and, for a removal, the state of its members.
     fn watch_group(&mut self, change: &Change) {
         self.watch(Resource::Group(change.name.clone()), Detail::CONTENT);
         if change.action == Action::Delete {

@@ -152,6 +152,7 @@ impl History {
         }
     }
 
+    /// Drops the changes that had no net effect, after noting which paths were new.
     fn remove_unchanged(&mut self) {
         self.resources.retain(|resource, resource_history| {
             if let Resource::Path(path) = resource
@@ -217,8 +218,8 @@ impl ResourceHistory {
                 state = merge_states(state, &transition.before);
             } else if !matches(&state, &transition.before) {
                 let obstacle = match transition.after {
-                    None => "the run did not record how it left it",
-                    Some(_) if state == *current => "it was changed since",
+                    None => "the run did not record its final state",
+                    Some(_) if state == *current => "it was changed since the run",
                     Some(_) => {
                         "it was changed between the runs, and only the later ones are undone"
                     }

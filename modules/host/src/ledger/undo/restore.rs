@@ -202,7 +202,8 @@ fn require_removable(protection: &Protection, kind: &str, name: &str) -> Restore
     }
 }
 
-/// Reports the obstacle of a target, after whatever could be restored has been.
+/// Fails with the reason if the target is not the state before the oldest run. Call it after
+/// restoring as much as possible.
 fn require_original(target: &Target) -> Restored {
     target.obstacle.map_or(Ok(()), |reason| Err(reason.into()))
 }

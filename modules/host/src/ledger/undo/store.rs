@@ -1,5 +1,5 @@
-//! The undo data on disk: `undo/OWNER/RUN/` holds `run.json`, `changes.jsonl`, and previous contents
-//! in files named by their digests.
+//! The undo data on disk: `undo/OWNER/RUN/` holds `run.json`, `changes.jsonl`, and previous
+//! contents in files named by their digests.
 
 use super::messages::{Recording, RunEnd, StoredRun};
 use super::model::Record;
@@ -23,7 +23,7 @@ const MAX_DESCRIBED_RUNS: usize = 100;
 const FREE_SPACE_DIVISOR: u64 = 10;
 /// Nothing is recorded on a file system with less free space.
 const MIN_FREE_BYTES: u64 = 4 << 20;
-/// The room that contents leave for the log.
+/// The part of the size limit that is reserved for the log.
 const LOG_RESERVE_BYTES: u64 = 64 << 10;
 
 const LOW_DISK_SPACE: &str = "the disk was too full to keep the previous content";
@@ -48,7 +48,8 @@ fn create_directory(directory: &Path) -> io::Result<()> {
     fs::set_permissions(root, Permissions::from_mode(0o700))
 }
 
-fn describe(
+/// Applies `change` to a run's `run.json`, creating the file and its directory if necessary.
+fn update_description(
     directory: &Path,
     recording: &Recording,
     change: impl FnOnce(&mut StoredRun),
@@ -118,10 +119,10 @@ pub(in crate::ledger) fn finish_run(report: &RunReport) -> Result<(), String> {
     if !has_reported && report.irreversible.is_empty() && !directory.exists() {
         return Ok(());
     }
-    let Some(all) = directory.parent() else { return Ok(()) };
+    let Some(runs_directory) = directory.parent() else { return Ok(()) };
     if recording.limits.runs == 0 && !directory.exists() {
-        return match fs::remove_dir_all(all) {
-            Err(error) if error.kind() != io::ErrorKind::NotFound => Err(cannot_write(all, &error)),
+        return match fs::remove_dir_all(runs_directory) {
+            Err(error) if error.kind() != io::ErrorKind::NotFound => Err(cannot_write(runs_directory, &error)),
             _ => Ok(()),
         };
     }
@@ -137,7 +138,7 @@ pub(in crate::ledger) fn finish_run(report: &RunReport) -> Result<(), String> {
         unreported: report.unreported.clone(),
         users: report.users.clone(),
     };
-    describe(&directory, recording, |run| {
+    update_description(&directory, recording, |run| {
         run.ends.retain(|known| known.run != end.run);
         run.ends.push(end);
     })?;
@@ -147,7 +148,7 @@ pub(in crate::ledger) fn finish_run(report: &RunReport) -> Result<(), String> {
     }
     let mut kept = 0;
     for (age, run) in stored_runs(&recording.owner).iter().rev().enumerate() {
-        let directory = all.join(&run.id);
+        let directory = runs_directory.join(&run.id);
         if age >= MAX_DESCRIBED_RUNS {
             fs::remove_dir_all(&directory).map_err(|error| cannot_write(&directory, &error))?;
         } else if run.has_changes && !run.is_expired {
@@ -190,7 +191,7 @@ pub(super) struct Writer {
     directory: PathBuf,
     log: File,
     /// The size of this run's data.
-    own_bytes: u64,
+    run_bytes: u64,
     /// The sizes and directories of the earlier runs that may be deleted, newest first.
     earlier: Vec<(u64, PathBuf)>,
 }
@@ -204,7 +205,7 @@ impl Writer {
         if free_bytes(&directory) < MIN_FREE_BYTES {
             return Err("the disk of the state directory is full".to_owned());
         }
-        describe(&directory, &recording, |run| run.has_changes = true)?;
+        update_description(&directory, &recording, |run| run.has_changes = true)?;
         let path = directory.join(LOG);
         let log = OpenOptions::new().append(true).create(true).mode(0o600).open(&path);
         let log = log.map_err(|error| cannot_write(&path, &error))?;
@@ -217,18 +218,18 @@ impl Writer {
             .map(|run| directory.with_file_name(&run.id))
             .map(|directory| (data_bytes(&directory), directory))
             .collect();
-        let own_bytes = data_bytes(&directory);
+        let run_bytes = data_bytes(&directory);
         let has_secret_cron_entry = false;
-        Ok(Some(Writer { recording, has_secret_cron_entry, directory, log, own_bytes, earlier }))
+        Ok(Some(Writer { recording, has_secret_cron_entry, directory, log, run_bytes, earlier }))
     }
 
     /// Returns the number of bytes that this run's contents may still take.
     pub(super) fn bytes_left(&self) -> u64 {
-        self.recording.limits.bytes.saturating_sub(self.own_bytes + LOG_RESERVE_BYTES)
+        self.recording.limits.bytes.saturating_sub(self.run_bytes + LOG_RESERVE_BYTES)
     }
 
     fn total_bytes(&self) -> u64 {
-        self.own_bytes + self.earlier.iter().map(|(size, _)| size).sum::<u64>()
+        self.run_bytes + self.earlier.iter().map(|(size, _)| size).sum::<u64>()
     }
 
     /// Deletes the oldest runs until `size` more bytes fit within the limit.
@@ -248,7 +249,7 @@ impl Writer {
         serde_json::to_writer(&mut line, record).map_err(|error| error.to_string())?;
         self.evict_to_fit(line.len() as u64)?;
         self.log.write_all(&line).map_err(|error| cannot_write(&self.directory, &error))?;
-        self.own_bytes += line.len() as u64;
+        self.run_bytes += line.len() as u64;
         Ok(())
     }
 
@@ -274,7 +275,7 @@ impl Writer {
             let _ = fs::remove_file(&path);
             return Err(cannot_write(&self.directory, &error));
         }
-        self.own_bytes += size;
+        self.run_bytes += size;
         Ok(())
     }
 }

@@ -94,7 +94,7 @@ impl Attempt<'_> {
         let ports = OpenPorts::parse(ports, source).map_err(ModuleError::failed)?;
         let backend = BACKENDS.into_iter().find(|known| known.name() == backend);
         let (Some(backend), Some(is_open)) = (backend, flag(&wanted, "open")) else {
-            return Err("undo cannot change only whether it is open after a reboot".into());
+            return Err("undo cannot revert a change that affected only its permanent rule".into());
         };
         let is_permanent = flag(&wanted, "permanent") == Some(is_open);
         Ok(self.host.firewall().converge(backend, &[ports], is_open, is_permanent, zone)?)

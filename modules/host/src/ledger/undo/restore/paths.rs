@@ -67,7 +67,9 @@ impl<'a> Attempt<'a> {
         Ok(links.is_empty() && is_directory)
     }
 
-    fn locate_path(
+    /// Returns a path's current state and the state to restore. The path counts as missing if a
+    /// parent is no longer a real directory.
+    fn current_and_target_of_path(
         &mut self,
         path: &Path,
         resource: &Resource,
@@ -95,7 +97,7 @@ impl<'a> Attempt<'a> {
             let absent = Desired { entry: Some(Entry::Absent), ..Desired::default() };
             return Ok(self.host.files().converge(path, &absent).map(drop)?);
         }
-        match self.locate_path(path, resource, history)? {
+        match self.current_and_target_of_path(path, resource, history)? {
             (Some(current), Target { state: None, .. }) => {
                 self.require_restorable_private_key(resource)?;
                 self.remove(path, &current)
@@ -115,7 +117,7 @@ impl<'a> Attempt<'a> {
         if self.history.resources.get(&key).is_some_and(is_unsaved)
             || self.history.irreversible.iter().any(|(label, _)| *label == key.label())
         {
-            return Err("it belongs to a private key that stays".into());
+            return Err("it belongs to a private key that is not reverted".into());
         }
         Ok(())
     }
@@ -128,7 +130,7 @@ impl<'a> Attempt<'a> {
             let ellipsis = if names.len() > MAX_NAMED_ENTRIES { ", …" } else { "" };
             names.truncate(MAX_NAMED_ENTRIES);
             if !names.is_empty() {
-                return Err(Obstacle::Reason(format!("it holds {}{ellipsis}", names.join(", "))));
+                return Err(Obstacle::Reason(format!("it contains {}{ellipsis}", names.join(", "))));
             }
         }
         self.require_removable(kind, &shown_path(path))?;
@@ -153,18 +155,18 @@ impl<'a> Attempt<'a> {
         resource: &Resource,
         history: &ResourceHistory,
     ) -> Restored {
-        let (current, target) = self.locate_path(path, resource, history)?;
+        let (current, target) = self.current_and_target_of_path(path, resource, history)?;
         let Some(wanted) = target.state.as_ref().filter(|_| target.state != current) else {
             return require_original(&target);
         };
         // A command may have created it in a temporary directory, which a task then removed.
-        if matches!(resource, Resource::Path(state_fields) if current.is_none() && self.history.is_in_new_directory(state_fields))
+        if matches!(resource, Resource::Path(recorded_path) if current.is_none() && self.history.is_in_new_directory(recorded_path))
         {
             return Ok(());
         }
         self.require_restorable_private_key(resource)?;
         if !self.has_real_parent(path)? {
-            return Err("its directory is gone, or has become a link".into());
+            return Err("its parent directory is missing or has become a symlink".into());
         }
         let differs = |name: &str| {
             current.as_ref().is_none_or(|current| current.get(name) != wanted.get(name))
