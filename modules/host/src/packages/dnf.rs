@@ -37,7 +37,7 @@ pub struct DnfOptions {
 pub(super) struct Row {
     pub(super) action: Action,
     /// True for a downgrade.
-    pub(super) older: bool,
+    pub(super) is_downgrade: bool,
     pub(super) name: String,
     pub(super) arch: String,
     pub(super) version: String,
@@ -90,7 +90,7 @@ impl Packages<'_> {
         let (mut present, mut missing) = (Vec::new(), Vec::new());
         for name in names {
             self.host.declare(KIND, name, wanted == Wanted::Absent);
-            match self.has(name, options)? {
+            match self.is_rpm_installed(name, options)? {
                 true => present.push(name.clone()),
                 false => missing.push(name.clone()),
             }
@@ -100,8 +100,8 @@ impl Packages<'_> {
             Wanted::Absent => {
                 // Pass all names, because groups and patterns never match an installed package's
                 // name.
-                let done = self.transact(manager, "remove", names, options)?;
-                if done.is_empty() {
+                let removal_messages = self.transact(manager, "remove", names, options)?;
+                if removal_messages.is_empty() {
                     messages.extend(
                         missing
                             .iter()
@@ -109,7 +109,7 @@ impl Packages<'_> {
                             .map(|name| format!("No match for argument: {name}")),
                     );
                 }
-                messages.extend(done);
+                messages.extend(removal_messages);
             }
             Wanted::Latest if options.only_upgrade => {
                 messages.extend(missing.iter().map(|name| {
@@ -159,7 +159,7 @@ impl Packages<'_> {
     /// Returns true if a package or capability is installed, or would be by this plan. Groups,
     /// `.rpm` files and version comparisons that are not in the plan are treated as missing, so
     /// that dnf resolves them.
-    pub(super) fn has(&mut self, name: &str, options: &DnfOptions) -> Result<bool, ModuleError> {
+    pub(super) fn is_rpm_installed(&mut self, name: &str, options: &DnfOptions) -> Result<bool, ModuleError> {
         // In rpm, a bare name matches a package of any architecture.
         if FOREIGN_ARCHITECTURES
             .iter()
@@ -218,10 +218,10 @@ impl Packages<'_> {
             );
             return Ok(Vec::new());
         };
-        if rows.iter().any(|row| row.older) && !options.allow_downgrade {
-            let older: Vec<&str> =
-                rows.iter().filter(|row| row.older).map(|row| row.name.as_str()).collect();
-            names.retain(|name| !older.iter().any(|older| refers_to(name, older)));
+        if rows.iter().any(|row| row.is_downgrade) && !options.allow_downgrade {
+            let downgraded: Vec<&str> =
+                rows.iter().filter(|row| row.is_downgrade).map(|row| row.name.as_str()).collect();
+            names.retain(|name| !downgraded.iter().any(|downgraded| refers_to(name, downgraded)));
             rows = if names.is_empty() {
                 Vec::new()
             } else {
@@ -232,10 +232,10 @@ impl Packages<'_> {
         if planned.is_empty() {
             return Ok(Vec::new());
         }
-        if let Some(folder) = &options.download {
-            return self.fetch(manager, verb, &names, &planned, folder, options);
+        if let Some(directory) = &options.download {
+            return self.download_rpms(manager, verb, &names, &planned, directory, options);
         }
-        let before = self.versions(&planned, options)?;
+        let before = self.installed_rpm_versions(&planned, options)?;
         let step = |row: &Row| Step {
             name: row.label(),
             before: before.get(&row.label()).cloned(),
@@ -249,21 +249,21 @@ impl Packages<'_> {
         if let Some(output) =
             self.host.perform(&command(manager, verb, &names, options, &["-y"]).whole())?
         {
-            let now = self.versions(&planned, options)?;
+            let after = self.installed_rpm_versions(&planned, options)?;
             if !output.success() {
                 // Nothing changed: dnf checks signatures and files before it starts.
-                if now == before {
+                if after == before {
                     steps.iter().for_each(|_| self.host.discard_last_change());
                 }
                 return Err(dnf_error(manager, &output, &names));
             }
-            let left = planned
+            let unconverged = planned
                 .iter()
-                .filter(|row| now.contains_key(&row.label()) == (row.action == Action::Delete));
-            let left: Vec<String> = left.map(Row::label).collect();
-            if !left.is_empty() {
+                .filter(|row| after.contains_key(&row.label()) == (row.action == Action::Delete));
+            let unconverged: Vec<String> = unconverged.map(Row::label).collect();
+            if !unconverged.is_empty() {
                 return Err(did_not_converge(
-                    &left,
+                    &unconverged,
                     if verb == "install" { Wanted::Present } else { Wanted::Absent },
                 ));
             }
@@ -325,8 +325,8 @@ impl Packages<'_> {
             );
             return self.host.query(&command(&["-C", &cache, &logs]));
         }
-        let private = PrivateFolder::new()?;
-        let [cache, logs] = private_dnf_cache(private.path())?;
+        let temporary_directory = PrivateFolder::new()?;
+        let [cache, logs] = private_dnf_cache(temporary_directory.path())?;
         self.host.query(&command(&["-C", &logs, &cache]))
     }
 
@@ -336,7 +336,7 @@ impl Packages<'_> {
     }
 
     /// Returns the installed version of each package in a transaction, by label.
-    pub(super) fn versions(
+    pub(super) fn installed_rpm_versions(
         &mut self,
         rows: &[Row],
         options: &DnfOptions,
@@ -356,15 +356,15 @@ impl Packages<'_> {
         Ok(text.lines().filter_map(pair).collect())
     }
 
-    /// Downloads the packages of a transaction into `folder` (dnf's cache if empty) without
-    /// installing them. Returns a `Downloaded: …` line for each that was not in `folder` yet.
-    fn fetch(
+    /// Downloads the packages of a transaction into `directory` (dnf's cache if empty) without
+    /// installing them. Returns a `Downloaded: …` line for each that was not in `directory` yet.
+    fn download_rpms(
         &mut self,
         manager: Manager,
         verb: &str,
         names: &[String],
         rows: &[Row],
-        folder: &str,
+        directory: &str,
         options: &DnfOptions,
     ) -> Result<Vec<String>, ModuleError> {
         let file = |row: &Row| {
@@ -373,7 +373,7 @@ impl Packages<'_> {
         };
         let wanted: Vec<&Row> = rows
             .iter()
-            .filter(|row| folder.is_empty() || !Path::new(folder).join(file(row)).exists())
+            .filter(|row| directory.is_empty() || !Path::new(directory).join(file(row)).exists())
             .collect();
         if wanted.is_empty() {
             return Ok(Vec::new());
@@ -383,9 +383,9 @@ impl Packages<'_> {
         }
         let option =
             if manager == Manager::Dnf && is_dnf5() { "--setopt=destdir" } else { "--downloaddir" };
-        let folder = (!folder.is_empty()).then(|| format!("{option}={folder}"));
+        let directory = (!directory.is_empty()).then(|| format!("{option}={directory}"));
         let extra_args: Vec<&str> =
-            ["-y", "--downloadonly"].into_iter().chain(folder.as_deref()).collect();
+            ["-y", "--downloadonly"].into_iter().chain(directory.as_deref()).collect();
         match self.host.perform(&command(manager, verb, names, options, &extra_args))? {
             Some(output) if !output.success() => Err(dnf_error(manager, &output, names)),
             _ => Ok(wanted.iter().map(|row| format!("Downloaded: {}", row.full_name())).collect()),
@@ -487,10 +487,10 @@ fn result_lines(rows: &[Row], before: &HashMap<String, String>) -> Vec<String> {
 fn parse_table(text: &str) -> Vec<Row> {
     let mut rows: Vec<Row> = Vec::new();
     let mut section = None;
-    let mut started: Vec<&str> = Vec::new();
+    let mut row_cells: Vec<&str> = Vec::new();
     for line in text.lines() {
         if !line.starts_with(' ') {
-            started.clear();
+            row_cells.clear();
             let is_package_section = !line.contains(" Groups") && !line.contains("module profiles");
             let found = match line.split([' ', ':']).next().unwrap_or_default() {
                 "Installing" => Some((Action::Create, false)),
@@ -502,25 +502,25 @@ fn parse_table(text: &str) -> Vec<Row> {
             section = found.filter(|_| is_package_section && line.trim_end().ends_with(':'));
             continue;
         }
-        let Some((action, older)) = section else { continue };
+        let Some((action, is_downgrade)) = section else { continue };
         let words = line.split_whitespace().collect::<Vec<_>>();
         if words.first() == Some(&"replacing") {
             continue;
         }
         // After a long name, the row continues on the next line.
         if !line.starts_with("  ") {
-            started.clear();
+            row_cells.clear();
         }
-        started.extend(words);
-        if let [name, arch, version, ..] = started[..] {
+        row_cells.extend(words);
+        if let [name, arch, version, ..] = row_cells[..] {
             rows.push(Row {
                 action,
-                older,
+                is_downgrade,
                 name: name.into(),
                 arch: arch.into(),
                 version: version.into(),
             });
-            started.clear();
+            row_cells.clear();
         }
     }
     rows
@@ -580,7 +580,7 @@ mod tests {
                     Groups:\n Development Tools And More\n\nTransaction Summary\n====\nInstall  3 Packages\n";
         let found: Vec<String> = parse_table(text)
             .iter()
-            .map(|r| format!("{:?} {} {}", r.action, r.older, r.full_name()))
+            .map(|r| format!("{:?} {} {}", r.action, r.is_downgrade, r.full_name()))
             .collect();
         assert_eq!(
             found,

@@ -25,8 +25,8 @@ const CLEAR_UPDATE_HOOKS: &str = "#clear APT::Update::Pre-Invoke;\n#clear APT::U
 impl Packages<'_> {
     /// Returns the Unix time at which the package lists were last fetched; 0 if never.
     pub fn lists_fetched(&mut self) -> u64 {
-        let age = |path: &str| std::fs::metadata(path).and_then(|m| m.modified()).ok();
-        let newest = [STAMP, LISTS].iter().filter_map(|p| age(p)).max();
+        let modified_at = |path: &str| std::fs::metadata(path).and_then(|m| m.modified()).ok();
+        let newest = [STAMP, LISTS].iter().filter_map(|p| modified_at(p)).max();
         newest
             .and_then(|t| t.duration_since(SystemTime::UNIX_EPOCH).ok())
             .map_or(0, |d| d.as_secs())
@@ -46,29 +46,29 @@ impl Packages<'_> {
             return Ok(None);
         }
         if self.host.fetched_package_lists.is_none() {
-            let folder = PrivateFolder::new()?;
+            let directory = PrivateFolder::new()?;
             // Package managers download as a separate user, which must be able to traverse the
             // directory.
-            let open = fs::set_permissions(folder.path(), Permissions::from_mode(0o711));
-            let fetched = open.is_ok() && fetch(self.host, folder.path())?;
-            self.host.fetched_package_lists = Some(fetched.then_some(folder));
+            let chmod_result = fs::set_permissions(directory.path(), Permissions::from_mode(0o711));
+            let fetched = chmod_result.is_ok() && fetch(self.host, directory.path())?;
+            self.host.fetched_package_lists = Some(fetched.then_some(directory));
         }
         Ok(self
             .host
             .fetched_package_lists
             .as_ref()
             .and_then(Option::as_ref)
-            .map(|folder| folder.path().to_owned()))
+            .map(|directory| directory.path().to_owned()))
     }
 
     /// Returns the options that point apt at this plan's private, freshly fetched package lists,
     /// fetching them on first use. Empty if the host's own lists are to be used.
     pub(super) fn private_apt_list_options(&mut self) -> Result<Vec<String>, ModuleError> {
-        let folder = self.private_lists_directory(|host, folder| {
-            if prepare(folder).is_err() {
+        let directory = self.private_lists_directory(|host, directory| {
+            if prepare(directory).is_err() {
                 return Ok(false);
             }
-            let conf = folder.join("conf").display().to_string();
+            let conf = directory.join("conf").display().to_string();
             let words = [
                 "timeout".into(),
                 FETCH_TIMEOUT_SECS.to_string(),
@@ -84,7 +84,7 @@ impl Packages<'_> {
             let timeout_option = timeout_option
                 .into_iter()
                 .flat_map(|option| ["-o".to_string(), option.to_string()]);
-            let argv = words.into_iter().chain(apt_list_options(folder)).chain(timeout_option);
+            let argv = words.into_iter().chain(apt_list_options(directory)).chain(timeout_option);
             let output =
                 host.query(&Command { environment: untranslated_locale(), ..Command::new(argv) })?;
             Ok(output.success()
@@ -93,7 +93,7 @@ impl Packages<'_> {
                     .lines()
                     .any(|line| line.starts_with("E:") || line.contains("Failed to fetch")))
         })?;
-        Ok(folder.map(|folder| apt_list_options(&folder)).unwrap_or_default())
+        Ok(directory.map(|directory| apt_list_options(&directory)).unwrap_or_default())
     }
 
     /// Returns the options that point apk or pacman at this plan's private, freshly fetched package
@@ -108,33 +108,33 @@ impl Packages<'_> {
             Manager::Pacman => ("--dbpath", &["--logfile", "/dev/null", "-Sy"]),
             _ => return Ok(Vec::new()),
         };
-        let options = |folder: &Path| [option.to_string(), folder.display().to_string()];
-        let folder = self.private_lists_directory(|host, folder| {
+        let options = |directory: &Path| [option.to_string(), directory.display().to_string()];
+        let directory = self.private_lists_directory(|host, directory| {
             // pacman also reads its database of installed packages from this directory.
             if program.manager == Manager::Pacman
-                && symlink("/var/lib/pacman/local", folder.join("local")).is_err()
+                && symlink("/var/lib/pacman/local", directory.join("local")).is_err()
             {
                 return Ok(false);
             }
             let words =
-                options(folder).into_iter().chain(words.iter().map(|word| (*word).to_string()));
+                options(directory).into_iter().chain(words.iter().map(|word| (*word).to_string()));
             let mut command = program.command(words.collect());
             command.argv.splice(0..0, ["timeout".to_string(), FETCH_TIMEOUT_SECS.to_string()]);
             Ok(host.query(&command)?.success())
         })?;
-        Ok(folder.map(|folder| options(&folder).to_vec()).unwrap_or_default())
+        Ok(directory.map(|directory| options(&directory).to_vec()).unwrap_or_default())
     }
 
     /// Returns the private cache directory with this plan's freshly fetched dnf metadata, fetching
     /// it on first use. `None` if the host's own cache is to be used.
     pub(super) fn private_dnf_metadata(&mut self) -> Result<Option<PathBuf>, ModuleError> {
-        self.private_lists_directory(|host, folder| {
-            let set = |name: &str, folder: &Path| format!("--setopt={name}={}", folder.display());
+        self.private_lists_directory(|host, directory| {
+            let set = |name: &str, directory: &Path| format!("--setopt={name}={}", directory.display());
             let argv =
                 ["timeout".into(), FETCH_TIMEOUT_SECS.to_string(), "dnf".into(), "-q".into()]
                     .into_iter();
             let argv =
-                argv.chain([set("cachedir", folder), set("logdir", folder), "makecache".into()]);
+                argv.chain([set("cachedir", directory), set("logdir", directory), "makecache".into()]);
             Ok(host
                 .query(&Command { environment: untranslated_locale(), ..Command::new(argv) })?
                 .success())
@@ -144,24 +144,25 @@ impl Packages<'_> {
 
 /// Prepares a directory for apt. It links to the host's lists, so that unchanged ones are not
 /// downloaded again.
-fn prepare(folder: &Path) -> io::Result<()> {
-    let lists = folder.join("lists");
+fn prepare(directory: &Path) -> io::Result<()> {
+    let lists = directory.join("lists");
     let link = |entry: DirEntry| {
         let is_list = entry.file_type()?.is_file() && entry.file_name() != "lock";
         if is_list { symlink(entry.path(), lists.join(entry.file_name())) } else { Ok(()) }
     };
     fs::create_dir_all(lists.join("partial"))?;
-    fs::write(folder.join("conf"), CLEAR_UPDATE_HOOKS)?;
+    fs::write(directory.join("conf"), CLEAR_UPDATE_HOOKS)?;
     fs::read_dir(LISTS).map_or(Ok(()), |mut found| found.try_for_each(|entry| link(entry?)))
 }
 
-/// Returns the `-o` options that make apt use the package lists in `folder` instead of the host's.
-fn apt_list_options(folder: &Path) -> Vec<String> {
-    let folder = folder.display();
+/// Returns the `-o` options that make apt use the package lists in `directory` instead of the
+/// host's.
+fn apt_list_options(directory: &Path) -> Vec<String> {
+    let directory = directory.display();
     let options = [
-        format!("Dir::State::lists={folder}/lists"),
+        format!("Dir::State::lists={directory}/lists"),
         // This cache depends only on the lists, so it is valid for any status file.
-        format!("Dir::Cache::srcpkgcache={folder}/srcpkgcache.bin"),
+        format!("Dir::Cache::srcpkgcache={directory}/srcpkgcache.bin"),
         "Dir::Cache::pkgcache=".to_string(),
     ];
     options.into_iter().flat_map(|option| ["-o".to_string(), option]).collect()

@@ -125,9 +125,9 @@ impl Step {
         Value::unknown(format!("version of {}", self.name))
     }
 
-    /// Returns the step as a change. `open_before` replaces the previous version if the plan does
-    /// not know it.
-    fn change(&self, open_before: Option<Value>) -> Change {
+    /// Returns the step as a change. `unknown_before` replaces the previous version if the plan
+    /// does not know it.
+    fn change(&self, unknown_before: Option<Value>) -> Change {
         let action = match (&self.before, &self.after, self.unknown) {
             (_, None, false) => Action::Delete,
             (None, _, _) => Action::Create,
@@ -138,7 +138,7 @@ impl Step {
             _ if self.unknown => self.unknown_version(),
             after => after.clone().into(),
         };
-        let before = open_before
+        let before = unknown_before
             .filter(|_| action != Action::Create)
             .unwrap_or_else(|| self.before.clone().into());
         Change::new(action, KIND, &*self.name).field("version", before, after)
@@ -151,6 +151,7 @@ pub const UNREVIEWED: &str = "unreviewed_packages";
 
 /// Returns true if a reviewed plan includes a step, allowing for what the plan could not know.
 fn is_reviewed(reviewed: &ReviewedPackages, step: &Step) -> bool {
+    // `come` lists installations and `go` removals. `open` allows unlisted installations.
     let planned = reviewed.come.iter().find(|(name, _)| *name == step.name);
     match &step.after {
         _ if step.unknown => reviewed.open || planned.is_some(),
@@ -173,11 +174,11 @@ impl Packages<'_> {
             return Ok(());
         };
         let describe_step = |step: &Step| match (&step.before, &step.after) {
-            (_, None) if !step.unknown => format!("{} goes", step.name),
+            (_, None) if !step.unknown => format!("removing {}", step.name),
             (_, after) => format!(
-                "{} {}comes",
+                "installing {}{}",
                 step.name,
-                after.as_ref().map(|version| format!("{version} ")).unwrap_or_default()
+                after.as_ref().map(|version| format!(" {version}")).unwrap_or_default()
             ),
         };
         let unreviewed: Vec<String> =
@@ -225,24 +226,24 @@ impl Packages<'_> {
             if let Some(found) = paths_on_other_hosts.iter().find(|found| found.name == step.name) {
                 package = package.with_known_paths(found.paths.iter().map(PathBuf::from).collect());
             }
-            let what = format!("the package {}", step.name);
-            self.host.overlay().mark_rewritten_files_unknown(name, &what);
-            self.host.overlay().add_possible_creator(what, PossibleEffects::Package(package));
+            let description = format!("the package {}", step.name);
+            self.host.overlay().mark_rewritten_files_unknown(name, &description);
+            self.host.overlay().add_possible_creator(description, PossibleEffects::Package(package));
         }
-        let open = !self.host.is_live() && self.has_planned_list_update();
+        let lists_may_change = !self.host.is_live() && self.has_planned_list_update();
         let preferences_may_change = !self.host.is_live() && self.has_planned_preference_change();
         for step in steps {
             let mut step = step.clone();
             let is_unpinned = step.after.is_some()
                 && !requested.iter().any(|requested| is_version_of(requested, &step.name));
-            step.unknown |= is_unpinned && (open || preferences_may_change);
+            step.unknown |= is_unpinned && (lists_may_change || preferences_may_change);
             step.after = step.after.filter(|_| !(is_unpinned && preferences_may_change));
             // An earlier task of the plan may have left the version unknown.
-            let open_before = self
+            let unknown_before = self
                 .host
                 .planned_state(KIND, &step.name)
                 .filter(|state| matches!(state, Value::Unknown(_)));
-            self.host.record(step.change(open_before));
+            self.host.record(step.change(unknown_before));
             if !self.host.is_live() {
                 let after =
                     if step.unknown { step.unknown_version() } else { step.after.clone().into() };
@@ -382,7 +383,7 @@ mod tests {
         assert_eq!(refused(true, step("more", Some("1"))), None);
         assert_eq!(
             refused(false, step("more", Some("1"))).as_deref(),
-            Some("the reviewed plan does not include: more 1 comes")
+            Some("the reviewed plan does not include: installing more 1")
         );
         assert!(
             refused(true, step("tool", Some("2"))).is_some()

@@ -72,19 +72,19 @@ impl Packages<'_> {
         self.require_reviewed(&steps)?;
         self.record(&steps);
         let Some(output) =
-            self.host.perform(&program.command(program.verb(wanted, &pending)).whole())?
+            self.host.perform(&program.command(program.subcommand_args(wanted, &pending)).whole())?
         else {
             return Ok(None);
         };
         if !program.succeeded(&output) {
             return Err(program.manager_error(&output, &pending).into());
         }
-        let now = self.installed(program, &pending)?;
-        let left: Vec<String> = pending
+        let installed_after = self.installed(program, &pending)?;
+        let unconverged: Vec<String> = pending
             .into_iter()
-            .filter(|n| now.contains_key(n) == (wanted == Wanted::Absent))
+            .filter(|n| installed_after.contains_key(n) == (wanted == Wanted::Absent))
             .collect();
-        if left.is_empty() { Ok(Some(output)) } else { Err(did_not_converge(&left, wanted)) }
+        if unconverged.is_empty() { Ok(Some(output)) } else { Err(did_not_converge(&unconverged, wanted)) }
     }
 
     /// Upgrades all installed packages with a manager other than apt.
@@ -304,7 +304,7 @@ impl Program {
     }
 
     /// Returns the subcommand, options and names that put packages into the desired state.
-    pub(super) fn verb(&self, wanted: Wanted, names: &[String]) -> Vec<String> {
+    pub(super) fn subcommand_args(&self, wanted: Wanted, names: &[String]) -> Vec<String> {
         let words: &[&str] = match (self.manager, wanted) {
             (Manager::Apk, Wanted::Absent) => &["del"],
             (Manager::Apk, Wanted::Latest) => &["add", "--upgrade"],
@@ -451,6 +451,8 @@ pub(super) fn compare(a: &str, b: &str) -> Ordering {
     ea.cmp(&eb).then_with(|| compare_part(&ua, &ub)).then_with(|| compare_part(&ra, &rb))
 }
 
+/// Compares two upstream versions or Debian revisions, by alternating runs of non-digits and
+/// digits.
 fn compare_part(a: &str, b: &str) -> Ordering {
     let (mut a, mut b) = (a.as_bytes(), b.as_bytes());
     // Letters sort before other characters, and a tilde before the end.

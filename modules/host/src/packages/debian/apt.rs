@@ -151,19 +151,19 @@ impl Packages<'_> {
         if pending.is_empty() {
             return Ok(None);
         }
-        let mut words =
+        let mut args =
             vec![if wanted == Wanted::Absent { "remove" } else { "install" }.to_string()];
-        words.extend((wanted == Wanted::Absent && options.purge).then(|| "--purge".to_string()));
-        words.extend(
+        args.extend((wanted == Wanted::Absent && options.purge).then(|| "--purge".to_string()));
+        args.extend(
             (options.autoremove && wanted == Wanted::Absent).then(|| "--auto-remove".to_string()),
         );
-        words.extend(
+        args.extend(
             (options.only_upgrade && wanted != Wanted::Absent)
                 .then(|| "--only-upgrade".to_string()),
         );
-        words.push("--".into());
-        words.extend(pending.iter().map(|s| s.argument()));
-        let output = self.transaction(&words, options, &pending, names, is_list_update_planned)?;
+        args.push("--".into());
+        args.extend(pending.iter().map(|s| s.argument()));
+        let output = self.transaction(&args, options, &pending, names, is_list_update_planned)?;
         if output.is_some() && self.host.is_live() {
             let installed = self.dpkg()?;
             let is_satisfied_indirectly =
@@ -174,10 +174,10 @@ impl Packages<'_> {
             };
             let held_back =
                 |s: &&Spec| is_installed(s) == (wanted == Wanted::Absent) && !options.only_upgrade;
-            let left: Vec<String> =
+            let unconverged: Vec<String> =
                 pending.iter().filter(held_back).map(|s| s.name.clone()).collect();
-            if !left.is_empty() {
-                return Err(did_not_converge(&left, wanted));
+            if !unconverged.is_empty() {
+                return Err(did_not_converge(&unconverged, wanted));
             }
         }
         Ok(output)
@@ -361,17 +361,17 @@ impl Packages<'_> {
     /// Warns about a broken package that no task has asked for.
     pub(in crate::packages) fn warn_of_unrelated_package(
         &mut self,
-        other: &failure::FailedPackage,
+        broken: &failure::FailedPackage,
     ) {
         self.host.warn(format!(
             "an unrelated package on this host is broken: {}: {}",
-            other.package, other.why
+            broken.package, broken.why
         ));
     }
 
     /// Builds the command that simulates an apt-get run.
-    fn simulation(&mut self, options: &AptOptions, words: &[&str]) -> Result<Command, ModuleError> {
-        let mut simulation = self.apt_get(options, words);
+    fn simulation(&mut self, options: &AptOptions, args: &[&str]) -> Result<Command, ModuleError> {
+        let mut simulation = self.apt_get(options, args);
         simulation.argv.splice(
             1..1,
             ["--simulate".to_string()].into_iter().chain(self.private_apt_list_options()?),
@@ -387,7 +387,7 @@ impl Packages<'_> {
             .collect()
     }
 
-    fn apt_get(&self, options: &AptOptions, words: &[&str]) -> Command {
+    fn apt_get(&self, options: &AptOptions, args: &[&str]) -> Command {
         let mut argv: Vec<String> = ["apt-get", "-y", "-q"].map(String::from).to_vec();
         argv.extend(["-o".into(), format!("DPkg::Lock::Timeout={}", options.lock_timeout)]);
         for option in &options.dpkg_options {
@@ -400,7 +400,7 @@ impl Packages<'_> {
         }
         argv.extend(options.default_release.iter().flat_map(|r| ["-t".to_string(), r.clone()]));
         argv.extend(options.flags.iter().cloned());
-        argv.extend(words.iter().map(|w| w.to_string()));
+        argv.extend(args.iter().map(|w| w.to_string()));
         let mut environment = untranslated_locale();
         environment.extend(
             [

@@ -400,8 +400,9 @@ impl BatchTransaction {
         Some(share)
     }
 
-    /// Builds the output that `apt-get --simulate` would print for a share. `task_packages` are the
-    /// requested packages, and `not_upgraded` is apt's count for the whole transaction.
+    /// Builds the output that `apt-get --simulate` would print for one task's share of the
+    /// transaction. `task_packages` are the requested packages, and `not_upgraded` is apt's count
+    /// for the whole transaction.
     pub(super) fn simulation_output(
         &self,
         share: &Share,
@@ -439,19 +440,19 @@ impl BatchTransaction {
                 );
             }
         }
-        let left = not_upgraded
+        let not_upgraded_count = not_upgraded
             + self.affected.iter().filter(|package| is_upgraded(package)).count()
             - upgraded.len();
         output += &format!(
-            "{} upgraded, {} newly installed, {} to remove and {left} not upgraded.\n",
+            "{} upgraded, {} newly installed, {} to remove and {not_upgraded_count} not upgraded.\n",
             upgraded.len(),
             new.len(),
             removed.len()
         );
-        let (last, first): (Vec<&String>, Vec<&String>) = affected()
+        let (configure_lines, other_lines): (Vec<&String>, Vec<&String>) = affected()
             .flat_map(|package| &package.lines)
             .partition(|line| line.starts_with("Conf"));
-        first.into_iter().chain(last).fold(output, |output, line| output + line + "\n")
+        other_lines.into_iter().chain(configure_lines).fold(output, |output, line| output + line + "\n")
     }
 }
 

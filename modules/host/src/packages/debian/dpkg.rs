@@ -86,7 +86,7 @@ impl Installed {
             .find(|record| record.name == "dpkg" && !record.status.ends_with(" config-files"));
         let native = dpkg.map(|dpkg| dpkg.arch.to_owned()).filter(|native| !native.is_empty());
         let mut found = Installed { native, ..Installed::default() };
-        records.into_iter().for_each(|record| found.take(record, false));
+        records.into_iter().for_each(|record| found.add_record(record, false));
         found
     }
 
@@ -97,7 +97,7 @@ impl Installed {
             .split("\nPackage: ")
             .map(|rest| format!("Package: {}", rest.trim_start_matches("Package: ")));
         paragraphs.for_each(|paragraph| {
-            Record::all(&paragraph).into_iter().for_each(|record| self.take(record, true))
+            Record::all(&paragraph).into_iter().for_each(|record| self.add_record(record, true))
         });
     }
 
@@ -120,7 +120,7 @@ impl Installed {
         changes
             .filter_map(|(_, paragraph)| paragraph)
             .flat_map(Record::all)
-            .for_each(|record| after.take(record, false));
+            .for_each(|record| after.add_record(record, false));
         after
     }
 
@@ -159,7 +159,7 @@ impl Installed {
     }
 
     /// Adds one package. If `is_update` is true, it replaces the package's existing entry.
-    fn take(
+    fn add_record(
         &mut self,
         Record { name, status, version, arch, provides }: Record<'_>,
         is_update: bool,

@@ -68,17 +68,17 @@ impl Packages<'_> {
             end..end,
             ["-o".into(), hook, "-o".into(), format!("DPkg::Tools::Options::{HOOK}()::Version=3")],
         );
-        let mut is_understood = true;
+        let mut is_parsed = true;
         let (gate_outcome, output) =
             self.host.perform_with_gate(gate, &command, |host, report| {
                 let mut packages = host.packages();
                 let steps = to_simulation_format(report, &*packages.dpkg()?);
-                is_understood =
+                is_parsed =
                     !steps.is_empty() && steps.lines().count() == report.trim_end().lines().count();
-                Ok(is_understood && decide(&mut packages, &steps)?)
+                Ok(is_parsed && decide(&mut packages, &steps)?)
             })?;
         let has_failed = gate_outcome == GateOutcome::NotReached && output.errors().contains(HOOK);
-        Ok((is_understood && !has_failed).then_some((gate_outcome, output)))
+        Ok((is_parsed && !has_failed).then_some((gate_outcome, output)))
     }
 }
 

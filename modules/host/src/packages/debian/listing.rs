@@ -75,7 +75,7 @@ impl Listing {
     /// Returns true if the summary `line` counts exactly these steps, with no reinstalls or
     /// downgrades.
     fn matches_summary(&self, line: &str) -> bool {
-        let count = |is: fn(&Step) -> bool| self.steps.iter().filter(|(_, step)| is(step)).count();
+        let count = |predicate: fn(&Step) -> bool| self.steps.iter().filter(|(_, step)| predicate(step)).count();
         let upgraded = count(|step| step.before.is_some() && step.after.is_some());
         let (new, removed) = (
             count(|step| step.before.is_none() && step.after.is_some()),
@@ -87,9 +87,9 @@ impl Listing {
     }
 
     /// Returns what a simulation would print, except for the order of steps: the packages that
-    /// `command` names come last, after their dependencies. `places` maps `name version` to the
+    /// `command` names come last, after their dependencies. `servers` maps `name version` to the
     /// server for packages from unnamed repositories.
-    fn into_simulation(mut self, command: &[String], places: &HashMap<String, String>) -> String {
+    fn into_simulation(mut self, command: &[String], servers: &HashMap<String, String>) -> String {
         let is_named =
             |step: &Step| command.iter().any(|word| word.split('=').next() == Some(&step.name));
         self.steps.sort_by_cached_key(|(_, step)| (step.after.is_some(), is_named(step)));
@@ -97,8 +97,8 @@ impl Listing {
         for (verb, Step { name, before, after, .. }) in &self.steps {
             let before = before.as_ref().map(|version| format!(" [{version}]")).unwrap_or_default();
             let after =
-                after.as_ref().map(|version| match places.get(&format!("{name} {version}")) {
-                    Some(place) => format!(" ({version} {place})"),
+                after.as_ref().map(|version| match servers.get(&format!("{name} {version}")) {
+                    Some(server) => format!(" ({version} {server})"),
                     None => format!(" ({version})"),
                 });
             self.words +=
@@ -138,10 +138,10 @@ impl Packages<'_> {
         simulation: &Command,
     ) -> Result<Output, ModuleError> {
         if let Some(status) = self.planned_status()? {
-            let mut later = simulation.clone();
-            later.argv.splice(1..1, status.options.iter().cloned());
+            let mut with_planned_status = simulation.clone();
+            with_planned_status.argv.splice(1..1, status.options.iter().cloned());
             let expected = self.predicted_database()?;
-            let apt_output = self.list_steps(&later, &expected)?;
+            let apt_output = self.list_steps(&with_planned_status, &expected)?;
             // The planned status omits packages that are not in apt's lists, and other packages may
             // depend on them.
             if !apt_output.errors().contains(BROKEN_DEPENDENCIES) {
@@ -181,13 +181,13 @@ impl Packages<'_> {
         else {
             return self.host.query(simulation);
         };
-        let places = if self.host.is_live() {
+        let servers = if self.host.is_live() {
             HashMap::new()
         } else {
             self.unnamed_repository_servers(&listing)?
         };
         Ok(Output {
-            stdout: listing.into_simulation(&simulation.argv, &places).into_bytes(),
+            stdout: listing.into_simulation(&simulation.argv, &servers).into_bytes(),
             ..listed
         })
     }
@@ -221,18 +221,18 @@ impl Packages<'_> {
         }
         let offers =
             self.host.query(&apt_cache(&[&["madison", "--"], &names[..]].concat()))?.text();
-        let mut places = HashMap::new();
+        let mut servers = HashMap::new();
         for offer in offers.lines() {
             if let [name, version, list] =
                 offer.splitn(3, " | ").map(str::trim).collect::<Vec<_>>()[..]
             {
                 // If several lists have a version, the first one wins.
-                places
+                servers
                     .entry(format!("{name} {version}"))
                     .or_insert_with(|| unnamed.get(list).cloned());
             }
         }
-        Ok(places.into_iter().filter_map(|(package, server)| Some((package, server?))).collect())
+        Ok(servers.into_iter().filter_map(|(package, server)| Some((package, server?))).collect())
     }
 }
 
@@ -252,11 +252,11 @@ mod tests {
 
     #[test]
     fn lists_match_a_simulation() {
-        let places = [("a-shop 2.0".into(), "localhost".into())].into();
+        let servers = [("a-shop 2.0".into(), "localhost".into())].into();
         assert_eq!(
             Listing::parse(LISTED, &installed())
                 .expect("plain")
-                .into_simulation(&["--".into(), "a-shop=2.0".into()], &places),
+                .into_simulation(&["--".into(), "a-shop=2.0".into()], &servers),
             "Building dependency tree...\nSuggested packages:\n  doc | manual\nThe following packages will be REMOVED:\n  clock gone*\n\
              The following NEW packages will be installed:\n  a-shop libx:i386\nThe following packages will be upgraded:\n  lib\n\
              1 upgraded, 2 newly installed, 2 to remove and 3 not upgraded.\nRemv clock [1]\nPurg gone\nInst libx:i386 (1:1.0)\n\

@@ -46,10 +46,10 @@ impl Packages<'_> {
         command: &Command,
         pending: &[Spec],
     ) -> Result<Option<Output>, ModuleError> {
-        let Some((words, task_packages)) = self.split_plain_install(command, pending)? else {
+        let Some((base_args, task_packages)) = self.split_plain_install(command, pending)? else {
             return Ok(None);
         };
-        if let Some(cached_error) = self.cached_failure(words, &task_packages) {
+        if let Some(cached_error) = self.cached_failure(base_args, &task_packages) {
             return Ok(Some(cached_error));
         }
         let (expected, lists) = (self.predicted_database()?, self.lists_fetched());
@@ -57,16 +57,16 @@ impl Packages<'_> {
         let is_reusable = |simulated: &BatchSimulation| {
             let is_known =
                 task_packages.iter().all(|name| simulated.transaction.includes_package(name));
-            let has_same_inputs = simulated.command == words
+            let has_same_inputs = simulated.command == base_args
                 && simulated.lists == lists
                 && simulated.held == expected.held;
             is_known && has_same_inputs && simulated.transaction.is_valid_for(&installed_versions)
         };
         if !self.host.memory.agent.get::<BatchSimulation>().is_some_and(is_reusable) {
-            if !self.simulate_with_later_tasks(command, words, &task_packages)? {
+            if !self.simulate_with_later_tasks(command, base_args, &task_packages)? {
                 return Ok(None);
             }
-            if let Some(cached_error) = self.cached_failure(words, &task_packages) {
+            if let Some(cached_error) = self.cached_failure(base_args, &task_packages) {
                 return Ok(Some(cached_error));
             }
         }
@@ -102,14 +102,14 @@ impl Packages<'_> {
         simulated.is_some_and(|simulated| simulated.transaction.includes_package(name))
     }
 
-    /// In a plan, returns the earlier output of the command `words` if it reported one of these
+    /// In a plan, returns the earlier output of the command `base_args` if it reported one of these
     /// packages as missing, since a retry would fail the same way. An apply reports apt's output
     /// for the current task alone.
-    fn cached_failure(&mut self, words: &[String], names: &[&str]) -> Option<Output> {
+    fn cached_failure(&mut self, base_args: &[String], names: &[&str]) -> Option<Output> {
         let failures =
             &self.host.memory.plan.get::<FailedSimulations>().filter(|_| !self.host.is_live())?.0;
         let matches_request = |(command, failed_output): &&(Vec<String>, Output)| {
-            command == words && names.iter().any(|name| is_missing(name, failed_output))
+            command == base_args && names.iter().any(|name| is_missing(name, failed_output))
         };
         failures.iter().find(matches_request).map(|(_, failed_output)| failed_output.clone())
     }
@@ -123,7 +123,7 @@ impl Packages<'_> {
     ) -> Result<Option<PlainInstall<'a>>, ModuleError> {
         let installed = self.predicted_database()?;
         let task_packages: Vec<&str> = pending.iter().map(|spec| spec.name.as_str()).collect();
-        let (words, names) =
+        let (base_args, names) =
             command.argv.split_at(command.argv.len().saturating_sub(task_packages.len()));
         // A package that is unpacked and only needs configuring is not a transaction step. The task
         // that names it handles it.
@@ -132,19 +132,19 @@ impl Packages<'_> {
                 && !installed.versions.contains_key(*name)
                 && !installed.is_unfinished(name)
         };
-        let is_plain_install = words.ends_with(&["install".into(), "--".into()])
+        let is_plain_install = base_args.ends_with(&["install".into(), "--".into()])
             && names == task_packages
             && task_packages.iter().all(is_new);
-        Ok(is_plain_install.then_some((words, task_packages)))
+        Ok(is_plain_install.then_some((base_args, task_packages)))
     }
 
     /// Simulates and caches one transaction for `task_packages` and the packages of later tasks.
-    /// `words` is `command` without packages. Returns false if no later task is known to need a new
-    /// package.
+    /// `base_args` is `command` without packages. Returns false if no later task is known to need a
+    /// new package.
     fn simulate_with_later_tasks(
         &mut self,
         command: &Command,
-        words: &[String],
+        base_args: &[String],
         task_packages: &[&str],
     ) -> Result<bool, ModuleError> {
         if let Some(use_count) =
@@ -153,12 +153,12 @@ impl Packages<'_> {
             self.record_batch_usage(use_count);
         }
         let (queued, guessed) = (self.host.packages_later.clone(), self.guessed_packages());
-        let certain = self.add_later_packages(task_packages, &queued, words)?;
-        let all = self.add_later_packages(&certain, &guessed, words)?;
+        let certain = self.add_later_packages(task_packages, &queued, base_args)?;
+        let all = self.add_later_packages(&certain, &guessed, base_args)?;
         if all.len() > certain.len() {
-            let simulated = self.simulate_all(command, words, &all)?;
+            let simulated = self.simulate_all(command, base_args, &all)?;
             if simulated.transaction.len() > 0
-                || all.iter().all(|name| self.cached_failure(words, &[name]).is_some())
+                || all.iter().all(|name| self.cached_failure(base_args, &[name]).is_some())
             {
                 self.host.memory.agent.set(BatchSimulation { use_count: Some(0), ..simulated });
                 return Ok(true);
@@ -166,7 +166,7 @@ impl Packages<'_> {
             self.stop_guessing();
         }
         if certain.len() > task_packages.len() {
-            let simulated = self.simulate_all(command, words, &certain)?;
+            let simulated = self.simulate_all(command, base_args, &certain)?;
             self.host.memory.agent.set(simulated);
         }
         Ok(certain.len() > task_packages.len())
@@ -178,7 +178,7 @@ impl Packages<'_> {
         &mut self,
         names: &[&'a str],
         later: &'a [String],
-        words: &[String],
+        base_args: &[String],
     ) -> Result<Vec<&'a str>, ModuleError> {
         let (installed, mut seen) =
             (self.predicted_database()?, names.iter().copied().collect::<HashSet<_>>());
@@ -192,47 +192,47 @@ impl Packages<'_> {
             .iter()
             .copied()
             .chain(
-                new.filter(|name| self.cached_failure(words, &[name]).is_none())
+                new.filter(|name| self.cached_failure(base_args, &[name]).is_none())
                     .take(MAX_BATCH_PACKAGES),
             )
             .collect())
     }
 
     /// Simulates one transaction for the packages `requested`, except those that apt rejects.
-    /// `words` is `command` without packages.
+    /// `base_args` is `command` without packages.
     fn simulate_all(
         &mut self,
         command: &Command,
-        words: &[String],
+        base_args: &[String],
         requested: &[&str],
     ) -> Result<BatchSimulation, ModuleError> {
         tracing::debug!(
             packages = requested.len(),
             "simulating one apt transaction for several tasks"
         );
-        let (mut left, mut stdout) = (requested.to_vec(), String::new());
+        let (mut remaining, mut stdout) = (requested.to_vec(), String::new());
         for _ in 0..MAX_ATTEMPTS {
-            let argv = words.iter().cloned().chain(left.iter().map(ToString::to_string));
+            let argv = base_args.iter().cloned().chain(remaining.iter().map(ToString::to_string));
             let output = self.predict_apt(&Command { argv: argv.collect(), ..command.clone() })?;
             if output.success() {
                 stdout = output.text();
                 break;
             }
             // In a plan, a repository that an earlier task adds does not exist yet.
-            let count = left.len();
-            left.retain(|name| !is_refused(name, &output));
-            self.host.memory.plan.of::<FailedSimulations>().0.push((words.to_vec(), output));
-            if left.is_empty() || left.len() == count {
+            let count = remaining.len();
+            remaining.retain(|name| !is_refused(name, &output));
+            self.host.memory.plan.of::<FailedSimulations>().0.push((base_args.to_vec(), output));
+            if remaining.is_empty() || remaining.len() == count {
                 break;
             }
         }
-        let mut batch = self.build_batch_transaction(&stdout, requested, words)?;
+        let mut batch = self.build_batch_transaction(&stdout, requested, base_args)?;
         if !self.host.is_live() {
             self.load_offers(&mut batch)?;
         }
         let (lists, held) = (self.lists_fetched(), self.predicted_database()?.held.clone());
         Ok(BatchSimulation {
-            command: words.to_vec(),
+            command: base_args.to_vec(),
             lists,
             held,
             not_upgraded: not_upgraded(&stdout),

@@ -30,7 +30,7 @@ pub(super) type Planned = BTreeMap<String, Option<Arc<str>>>;
 
 /// Temporary files that apt reads instead of the host's own. They are deleted on drop.
 pub(super) struct PlannedStatus {
-    _folder: PrivateFolder,
+    _directory: PrivateFolder,
     /// The options that point apt at the files.
     pub(super) options: Vec<String>,
 }
@@ -215,7 +215,7 @@ impl Packages<'_> {
             return Ok(None);
         }
         let write = || {
-            let folder = PrivateFolder::new().ok()?;
+            let directory = PrivateFolder::new().ok()?;
             let status = amend_status(
                 &String::from_utf8_lossy(&std::fs::read(STATUS).ok()?),
                 &planned,
@@ -229,11 +229,11 @@ impl Packages<'_> {
                 .into_iter()
                 .chain(marks.map(|marks| ("extended_states", marks)))
             {
-                let path = folder.path().join(name);
+                let path = directory.path().join(name);
                 std::fs::write(&path, text).ok()?;
                 options.extend(["-o".to_owned(), format!("Dir::State::{name}={}", path.display())]);
             }
-            Some(PlannedStatus { _folder: folder, options })
+            Some(PlannedStatus { _directory: directory, options })
         };
         Ok(write())
     }

@@ -80,9 +80,9 @@ impl Packages<'_> {
         }
         let unfinished = self.dpkg()?.unfinished.clone();
         let names: Vec<&str> = unfinished.iter().map(|(name, _)| name.as_str()).collect();
-        let what = if names.is_empty() { String::new() } else { format!(": {}", names.join(", ")) };
+        let package_list = if names.is_empty() { String::new() } else { format!(": {}", names.join(", ")) };
         self.host.warn(format!(
-            "an installation was interrupted on this host{what}; `{LINE}` completes it first"
+            "an installation was interrupted on this host{package_list}; `{LINE}` completes it first"
         ));
         self.host.record(Change::new(Action::Run, "command", LINE));
         if !self.host.is_live() {
@@ -98,8 +98,8 @@ impl Packages<'_> {
             .chain(["--configure".into(), "-a".into()]);
         let mut environment = untranslated_locale();
         environment.push(("DEBIAN_FRONTEND".into(), "noninteractive".into()));
-        let done = self.host.perform(&Command { environment, ..Command::new(argv).whole() })?;
-        if let Some(output) = done.filter(|output| !output.success()) {
+        let result = self.host.perform(&Command { environment, ..Command::new(argv).whole() })?;
+        if let Some(output) = result.filter(|output| !output.success()) {
             // If this blocks the task, the task itself will fail.
             self.host.warn(format!(
                 "`{LINE}` did not complete the interrupted installation: {}",
@@ -118,12 +118,12 @@ impl Packages<'_> {
             return Ok(());
         }
         let backup_path = format!("{POLICY}.engine");
-        let done = if Path::new(&backup_path).exists() {
+        let result = if Path::new(&backup_path).exists() {
             fs::rename(&backup_path, POLICY)
         } else {
             fs::remove_file(POLICY)
         };
-        done.map_err(|e| {
+        result.map_err(|e| {
             ModuleError::failed(format!(
                 "cannot restore {POLICY}, which an interrupted installation left: {}",
                 io_error_message(&e)

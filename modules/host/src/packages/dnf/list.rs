@@ -11,13 +11,13 @@ impl Packages<'_> {
     pub fn list_dnf(
         &mut self,
         manager: Manager,
-        what: &str,
+        selector: &str,
         options: &DnfOptions,
     ) -> Result<Vec<Value>, ModuleError> {
         const FIELDS: [&str; 6] = ["name", "epoch", "version", "release", "arch", "repoid"];
         let to_strings =
             |words: &[&str]| words.iter().map(|word| (*word).to_string()).collect::<Vec<_>>();
-        if what == "repos" {
+        if selector == "repos" {
             let words = to_strings(&["--enabled"]);
             let text = self
                 .run_dnf_query(manager, |extra_args| {
@@ -35,11 +35,11 @@ impl Packages<'_> {
                 .collect());
         }
         let mut lines: Vec<String> = Vec::new();
-        if !matches!(what, "available" | "updates" | "upgrades") {
+        if !matches!(selector, "available" | "updates" | "upgrades") {
             let format = "%{NAME}|%{EPOCHNUM}|%{VERSION}|%{RELEASE}|%{ARCH}|@System\\n";
             let words: Vec<&str> = ["-qa", "--qf", format]
                 .into_iter()
-                .chain((what != "installed").then_some(what))
+                .chain((selector != "installed").then_some(selector))
                 .collect();
             let text = self.rpm(&words, options)?.text();
             let mut found: Vec<String> = text
@@ -50,10 +50,10 @@ impl Packages<'_> {
             found.sort();
             lines.append(&mut found);
         }
-        if what != "installed" {
+        if selector != "installed" {
             let format =
                 format!("--qf={}\\n", FIELDS.map(|field| format!("%{{{field}}}")).join("|"));
-            let words = match what {
+            let words = match selector {
                 "available" => to_strings(&[&format, "--available"]),
                 "updates" | "upgrades" => to_strings(&[&format, "--upgrades"]),
                 name => to_strings(&[&format, "--available", "--", name]),
@@ -63,7 +63,7 @@ impl Packages<'_> {
             })?;
             if !self.host.is_live() && lacks_fresh_cache(&output.errors()) {
                 return Err(ModuleError::Unknown(
-                    "what the repositories hold, whose lists were never fetched".into(),
+                    "the available packages, because the repository metadata is missing or outdated".into(),
                 ));
             }
             lines.extend(

@@ -106,25 +106,25 @@ impl BatchResolution {
         let mut ambiguous: Vec<Vec<usize>> = Vec::new();
         while let Some(at) = unvisited.pop() {
             let IncomingPackage { requires, recommends, .. } = &self.incoming[at];
-            for (need, is_required) in requires
+            for (dependency, is_required) in requires
                 .iter()
-                .map(|need| (need, true))
-                .chain(recommends.iter().map(|need| (need, self.recommends)))
+                .map(|dependency| (dependency, true))
+                .chain(recommends.iter().map(|dependency| (dependency, self.recommends)))
             {
-                if need.starts_with('(') {
-                    ambiguous.extend(rich_dependency_words(need).map(|word| self.providers(word)));
+                if dependency.starts_with('(') {
+                    ambiguous.extend(rich_dependency_words(dependency).map(|word| self.providers(word)));
                     continue;
                 }
                 // A virtual name such as `smtp-server` has several possible providers. rpm's
                 // generated names, such as those of libraries, have one.
                 let is_unique = |provider: usize| {
-                    self.incoming[provider].row.name == *need
-                        || need.contains(['(', '/'])
-                        || need.contains(".so")
+                    self.incoming[provider].row.name == *dependency
+                        || dependency.contains(['(', '/'])
+                        || dependency.contains(".so")
                 };
-                match self.providers(need)[..] {
+                match self.providers(dependency)[..] {
                     [provider]
-                        if is_required && is_unique(provider) && !self.installed.contains(need) =>
+                        if is_required && is_unique(provider) && !self.installed.contains(dependency) =>
                     {
                         unvisited.extend(selected.insert(provider).then_some(provider))
                     }
@@ -147,7 +147,7 @@ impl BatchResolution {
             selected.get(next).map(|at| &self.incoming[*at])
         {
             let words =
-                requires.iter().chain(recommends).flat_map(|need| rich_dependency_words(need));
+                requires.iter().chain(recommends).flat_map(|dependency| rich_dependency_words(dependency));
             for at in words.flat_map(|word| self.providers(word)) {
                 selected.extend((!selected.contains(&at)).then_some(at));
             }
@@ -341,12 +341,12 @@ impl Packages<'_> {
         if !self.add_file_provides(&mut resolved, options)? {
             return Ok(None);
         }
-        let needs = resolved
+        let dependencies = resolved
             .incoming
             .iter()
             .flat_map(|incoming| incoming.requires.iter().chain(&incoming.recommends));
-        let satisfied: BTreeSet<&String> = needs
-            .filter(|need| !need.starts_with('/') && !resolved.providers(need).is_empty())
+        let satisfied: BTreeSet<&String> = dependencies
+            .filter(|dependency| !dependency.starts_with('/') && !resolved.providers(dependency).is_empty())
             .collect();
         resolved.installed = self.provided(satisfied.into_iter(), options)?;
         Ok(resolved.has_reason_for_every_package().then_some(resolved))
@@ -360,11 +360,11 @@ impl Packages<'_> {
         resolved: &mut BatchResolution,
         options: &DnfOptions,
     ) -> Result<bool, ModuleError> {
-        let needs = resolved
+        let dependencies = resolved
             .incoming
             .iter()
             .flat_map(|incoming| incoming.requires.iter().chain(&incoming.recommends));
-        let files: BTreeSet<String> = needs.filter(|need| need.starts_with('/')).cloned().collect();
+        let files: BTreeSet<String> = dependencies.filter(|dependency| dependency.starts_with('/')).cloned().collect();
         let (present, missing): (Vec<String>, Vec<String>) =
             files.into_iter().partition(|file| Path::new(file).exists());
         // A file that already exists is no reason to install an incoming package.
@@ -430,7 +430,7 @@ mod tests {
             );
             rows.push(Row {
                 action: Action::Create,
-                older: false,
+                is_downgrade: false,
                 name: name.into(),
                 arch: "noarch".into(),
                 version: "1-1".into(),

@@ -21,18 +21,18 @@ impl Packages<'_> {
         }
         if !self.host.is_live() {
             return Err(ModuleError::Unknown(format!(
-                "what the package file {} holds",
+                "the contents of the package file {}",
                 without_password(location)
             )));
         }
         let content = self.host.download(location)?;
-        let folder = PrivateFolder::new()?;
+        let directory = PrivateFolder::new()?;
         let name = location
             .split(['?', '#'])
             .next()
             .and_then(|p| p.rsplit('/').next())
             .filter(|n| n.ends_with(".deb"));
-        let file = folder.path().join(name.unwrap_or("package.deb"));
+        let file = directory.path().join(name.unwrap_or("package.deb"));
         std::fs::write(&file, content)
             .map_err(|e| ModuleError::failed(format!("cannot write {}: {e}", file.display())))?;
         self.converge_deb(&file, options)
@@ -55,7 +55,7 @@ impl Packages<'_> {
         }
         if !self.host.is_live() && self.host.overlay().nodes.contains_key(file) {
             return Err(ModuleError::Unknown(format!(
-                "what the package file {} holds",
+                "the contents of the package file {}",
                 file.display()
             )));
         }

@@ -12,20 +12,20 @@ use crate::{Command, Output};
 use protocol::outcome::{Failure, ModuleError};
 
 impl Packages<'_> {
-    /// Records the steps of the apt-get command `words` as changes, and runs it unless this is a
+    /// Records the steps of the apt-get command `args` as changes, and runs it unless this is a
     /// plan. `requested` are the names as the task gives them. Returns the output (in a plan the
     /// simulation's), or `None` if the plan cannot simulate it yet.
     pub(super) fn transaction(
         &mut self,
-        words: &[String],
+        args: &[String],
         options: &AptOptions,
         pending: &[Spec],
         requested: &[String],
         is_list_update_planned: bool,
     ) -> Result<Option<Output>, ModuleError> {
-        let words: Vec<&str> = words.iter().map(String::as_str).collect();
-        let (verb, simulation) = (words[0], self.simulation(options, &words)?);
-        let mut command = self.apt_get(options, &words).whole();
+        let args: Vec<&str> = args.iter().map(String::as_str).collect();
+        let (verb, simulation) = (args[0], self.simulation(options, &args)?);
+        let mut command = self.apt_get(options, &args).whole();
         if let Some(code) = options.policy_rc_d {
             command
                 .argv
@@ -225,7 +225,7 @@ fn require_success(output: &Output, pending: &[Spec]) -> Result<String, ModuleEr
         (Some(spec), _) => no_such_package(&spec.name).into(),
         (None, Some(spec)) => no_candidate(spec).into(),
         (None, None) => {
-            let failure = Failure::new(format!("apt-get refuses: {}", stderr.trim()));
+            let failure = Failure::new(format!("apt-get rejected the request: {}", stderr.trim()));
             failure
                 .with("rc", output.code)
                 .with("stderr", stderr.as_str())

@@ -15,17 +15,17 @@ impl Packages<'_> {
         options: &AptOptions,
     ) -> Result<Option<Output>, ModuleError> {
         let verb = if mode == Upgrade::Full { "dist-upgrade" } else { "upgrade" };
-        let mut words = vec![verb.to_string()];
-        words.extend((mode == Upgrade::Safe).then(|| "--with-new-pkgs".to_string()));
-        words.extend(options.autoremove.then(|| "--auto-remove".to_string()));
-        self.run_system_wide(&words, options)
+        let mut args = vec![verb.to_string()];
+        args.extend((mode == Upgrade::Safe).then(|| "--with-new-pkgs".to_string()));
+        args.extend(options.autoremove.then(|| "--auto-remove".to_string()));
+        self.run_system_wide(&args, options)
     }
 
     /// Removes packages that are no longer needed.
     pub fn autoremove_apt(&mut self, options: &AptOptions) -> Result<Option<Output>, ModuleError> {
-        let mut words = vec!["autoremove".to_string()];
-        words.extend(options.purge.then(|| "--purge".to_string()));
-        self.run_system_wide(&words, options)
+        let mut args = vec!["autoremove".to_string()];
+        args.extend(options.purge.then(|| "--purge".to_string()));
+        self.run_system_wide(&args, options)
     }
 
     /// Installs the build dependencies of source packages.
@@ -34,11 +34,11 @@ impl Packages<'_> {
         names: &[String],
         options: &AptOptions,
     ) -> Result<Option<Output>, ModuleError> {
-        let words: Vec<String> = ["build-dep".to_string(), "--".into()]
+        let args: Vec<String> = ["build-dep".to_string(), "--".into()]
             .into_iter()
             .chain(names.iter().cloned())
             .collect();
-        self.run_system_wide(&words, options)
+        self.run_system_wide(&args, options)
     }
 
     /// Runs `apt-get install --fix-broken` to repair an interrupted installation.
@@ -68,15 +68,15 @@ impl Packages<'_> {
     /// there are any. Returns the simulation's output if it is not run.
     fn run_system_wide(
         &mut self,
-        words: &[String],
+        args: &[String],
         options: &AptOptions,
     ) -> Result<Option<Output>, ModuleError> {
         self.repair_dpkg(&options.dpkg_options, options.lock_timeout)?;
         let simulation =
-            self.simulation(options, &words.iter().map(String::as_str).collect::<Vec<_>>())?;
+            self.simulation(options, &args.iter().map(String::as_str).collect::<Vec<_>>())?;
         let apt_output = self.predict_apt(&simulation)?;
         if !apt_output.success() {
-            return Err(apt_failed(&words[0], &apt_output));
+            return Err(apt_failed(&args[0], &apt_output));
         }
         let steps = self.not_planned_yet(parse_simulation(&apt_output.text()));
         if steps.is_empty() {
@@ -86,12 +86,12 @@ impl Packages<'_> {
         self.record(&steps);
         self.record_planned_steps(&apt_output.text());
         // Build dependencies are marked as manually installed.
-        if words[0] != "build-dep" {
+        if args[0] != "build-dep" {
             self.predict_marks(&steps, &[])?;
         }
-        let command = self.apt_get(options, &words.iter().map(String::as_str).collect::<Vec<_>>());
+        let command = self.apt_get(options, &args.iter().map(String::as_str).collect::<Vec<_>>());
         match self.host.perform(&command.whole())? {
-            Some(output) if !output.success() => Err(apt_failed(&words[0], &output)),
+            Some(output) if !output.success() => Err(apt_failed(&args[0], &output)),
             output => Ok(output.or(Some(apt_output))),
         }
     }
