@@ -388,7 +388,7 @@ pub fn run_async_job(input: impl Read) -> io::Result<()> {
         let _ = watchdog_job.mark_timed_out();
         std::process::exit(1);
     });
-    let _held = job.hold()?;
+    let _job_lock = job.hold()?;
     if panics::ABORTS_PROCESS {
         let (job, module) = (job.clone(), job.request.module.clone());
         panics::install_hook_for_all_threads(move |panic_message| {
@@ -424,7 +424,7 @@ fn forward_events(
             })
         };
         let event = match flush_in.or_else(time_until_overrun) {
-            Some(left) => events.recv_timeout(left),
+            Some(timeout) => events.recv_timeout(timeout),
             None => events.recv().map_err(|_| RecvTimeoutError::Disconnected),
         };
         match event {

@@ -276,8 +276,8 @@ impl Agent {
         }
     }
 
-    /// Records the end of a run in the agent's ledger; `succeeded` means that it succeeded on all hosts.
-    /// Returns an error message if it could not be recorded.
+    /// Records the end of a run in the agent's ledger; `succeeded` means that it succeeded on all
+    /// hosts. Returns an error message if it could not be recorded.
     pub(crate) async fn close(&self, run: Run, succeeded: bool) -> Result<Option<String>> {
         match self.query_agent(&ToAgent::Close { run, well: succeeded }).await? {
             FromAgent::Closed(close_error) => Ok(close_error),
@@ -357,7 +357,7 @@ impl Agent {
     }
 
     /// Notifies the agent that the run succeeded on all hosts, so that it deletes its resume data.
-    pub(crate) async fn forget(&self) {
+    pub(crate) async fn delete_resume_data(&self) {
         // If this message is lost, the next run cleans up.
         let _ = self.send(&ToAgent::Forget).await;
     }
@@ -457,7 +457,7 @@ impl Agent {
     }
 
     /// Prevents the agent from starting requests that were pipelined ahead of their turn.
-    pub(crate) async fn hold(&self) {
+    pub(crate) async fn hold_pipelined_requests(&self) {
         // An agent that has exited starts nothing anyway.
         let _ = self.send(&ToAgent::Hold).await;
     }
@@ -468,7 +468,7 @@ impl Agent {
     }
 
     /// Removes these pending handlers from the agent's record, because they have run.
-    pub(crate) async fn settle(&self, finished_handlers: Vec<PendingHandler>) {
+    pub(crate) async fn clear_pending_handlers(&self, finished_handlers: Vec<PendingHandler>) {
         if self.alive() {
             // If this message is lost, the handlers run again, which is safer than not at all.
             let _ = self.send(&ToAgent::Settle(finished_handlers)).await;
@@ -485,19 +485,19 @@ impl Agent {
     /// Stops the agent and waits up to `EXIT_TIMEOUT` for it to exit. Anything it is still running
     /// is killed, because it would not notice that the run has ended.
     pub(crate) async fn stop(&self) {
-        self.end(EXIT_TIMEOUT).await;
+        self.stop_with_timeout(EXIT_TIMEOUT).await;
     }
 
     /// Stops the agent at the end of the run. Waits only briefly for an idle remote agent, which
     /// saves a round trip.
-    pub(crate) async fn leave(&self) {
+    pub(crate) async fn stop_at_end_of_run(&self) {
         let is_idle = lock(&self.pending).runs.is_empty();
-        self.end(if is_idle && !self.is_local() { SSH_FLUSH_TIMEOUT } else { EXIT_TIMEOUT }).await;
+        self.stop_with_timeout(if is_idle && !self.is_local() { SSH_FLUSH_TIMEOUT } else { EXIT_TIMEOUT }).await;
     }
 
     /// Sends `Stop`, or closes the agent's stdin if requests are still running, and waits up to
     /// `timeout` for its exit.
-    async fn end(&self, timeout: Duration) {
+    async fn stop_with_timeout(&self, timeout: Duration) {
         let is_idle = lock(&self.pending).runs.is_empty();
         let final_frame =
             if is_idle { messages::encode(&ToAgent::Stop).unwrap_or_default() } else { CLOSE };
@@ -510,7 +510,7 @@ impl Agent {
 /// Returns the error for a ledger that exists but cannot be read.
 pub fn unreadable_ledger(host: &str, why: &str) -> Box<Diagnostic> {
     let error =
-        Diagnostic::new(Kind::Failed, format!("what was applied to {host} is not known: {why}"));
+        Diagnostic::new(Kind::Failed, format!("cannot determine what was applied to {host}: {why}"));
     Box::new(error.hint("the next apply renames that file and starts a new ledger"))
 }
 
@@ -523,8 +523,8 @@ pub(crate) async fn await_response(
 
 /// Returns true if an agent sees the same file system as this process. In debug builds, tests can
 /// override this with `ENGINE_ASSUME_FAR`.
-fn is_local(tree: &str) -> bool {
-    tree == host::tree()
+fn is_local(file_system_id: &str) -> bool {
+    file_system_id == host::tree()
         && !(cfg!(debug_assertions) && std::env::var_os("ENGINE_ASSUME_FAR").is_some())
 }
 
@@ -540,7 +540,7 @@ fn encode_frame(message: &ToAgent) -> Result<Vec<u8>> {
 
 /// Returns the error for an agent that has exited.
 fn agent_exited_error() -> Box<Diagnostic> {
-    Box::new(Diagnostic::new(Kind::Unreachable, "the agent has ended"))
+    Box::new(Diagnostic::new(Kind::Unreachable, "the agent has exited"))
 }
 
 #[cfg(test)]

@@ -34,8 +34,8 @@ pub(crate) struct Host {
 }
 
 impl Host {
-    /// Creates a host that is not connected yet. `same_host` is the same host over another connection,
-    /// with which it shares the plan's overlay.
+    /// Creates a host that is not connected yet. `same_host` is the same host over another
+    /// connection, with which it shares the plan's overlay.
     pub(crate) fn new(connection: Connection, same_host: Option<&Host>) -> Host {
         let planners = same_host.map(|host| host.planners.clone()).unwrap_or_default();
         Host {
@@ -128,8 +128,8 @@ impl Host {
         futures::future::join_all(agents.iter().map(|agent| agent.stop())).await;
     }
 
-    /// Records the end of a run on all live agents; `succeeded` means that it succeeded on all hosts.
-    /// Returns an error message for each agent that could not record it.
+    /// Records the end of a run on all live agents; `succeeded` means that it succeeded on all
+    /// hosts. Returns an error message for each agent that could not record it.
     pub(crate) async fn close(&self, run: ledger::Run, succeeded: bool) -> Vec<String> {
         let agents = self.live_agents();
         let results = futures::future::join_all(
@@ -143,10 +143,10 @@ impl Host {
     }
 
     /// Makes the agents delete their resume data, because no host has anything to resume.
-    pub(crate) async fn forget(&self) {
+    pub(crate) async fn delete_resume_data(&self) {
         let agents: Vec<Arc<Agent>> =
             self.agents().values().filter_map(|slot| slot.get()).collect();
-        futures::future::join_all(agents.iter().map(|agent| agent.forget())).await;
+        futures::future::join_all(agents.iter().map(|agent| agent.delete_resume_data())).await;
     }
 
     /// Returns true if every agent that was started is still running.
@@ -329,17 +329,17 @@ impl Host {
         line: &str,
     ) -> Result<Output> {
         let transport = {
-            let _turn = shared.connecting.acquire().await.map_err(semaphore_closed_error)?;
+            let _permit = shared.connecting.acquire().await.map_err(semaphore_closed_error)?;
             self.transport(shared).await?
         };
         raw::run(&self.connection.host, &transport, self.become_user(user), line).await
     }
 
     /// Prevents all agents from starting requests that were pipelined ahead of their turn.
-    pub(crate) async fn hold(&self) {
+    pub(crate) async fn hold_pipelined_requests(&self) {
         let agents: Vec<Arc<Agent>> =
             self.agents().values().filter_map(|slot| slot.get()).collect();
-        futures::future::join_all(agents.iter().map(|agent| agent.hold())).await;
+        futures::future::join_all(agents.iter().map(|agent| agent.hold_pipelined_requests())).await;
     }
 
     /// Stops the agents.
@@ -348,8 +348,8 @@ impl Host {
     }
 
     /// Stops the agents at the end of the run, waiting only briefly for idle remote agents.
-    pub(crate) async fn leave(&self) {
-        futures::future::join_all(self.take_agents().await.iter().map(|agent| agent.leave())).await;
+    pub(crate) async fn stop_at_end_of_run(&self) {
+        futures::future::join_all(self.take_agents().await.iter().map(|agent| agent.stop_at_end_of_run())).await;
     }
 
     async fn take_agents(&self) -> Vec<Arc<Agent>> {
@@ -389,7 +389,7 @@ impl Host {
         agent: &Arc<Agent>,
         request: Box<Request>,
     ) -> Result<oneshot::Receiver<Result<Response>>> {
-        let _turn = self.planners.make_planner(agent).await?;
+        let _planner_lock = self.planners.make_planner(agent).await?;
         agent.ask(request).await
     }
 
@@ -407,7 +407,7 @@ impl Host {
             return Box::pin(live_alternative.send_to_planner(shared, user, message)).await;
         }
         let agent = self.agent(shared, self.become_user(user)).await?;
-        let _turn = self.planners.make_planner(&agent).await?;
+        let _planner_lock = self.planners.make_planner(&agent).await?;
         agent.send(&message).await
     }
 
@@ -476,7 +476,7 @@ impl Host {
     ) -> Result<Arc<Agent>> {
         // Hold one permit for both steps: ssh closes a connection that is idle for a minute, and
         // logging in to many hosts can take that long.
-        let _turn = shared.connecting.acquire().await.map_err(semaphore_closed_error)?;
+        let _permit = shared.connecting.acquire().await.map_err(semaphore_closed_error)?;
         let transport = self.transport(shared).await?;
         let started = match self.start_via(&transport, shared, user).await {
             Err(StartError::NoChannel(error)) => {
@@ -489,7 +489,7 @@ impl Host {
                     .filter(|user| user.user != "root")
                     .map(|user| Become { user: "root".into(), ..user.clone() });
                 let Some(root) = root else { return Err(error) };
-                if bootstrap::share(
+                if bootstrap::install_for_all_users(
                     &self.connection.host,
                     &transport,
                     &shared.program,
@@ -569,7 +569,7 @@ impl Host {
         Err(last_error)
     }
 
-    /// Starts an agent over this transport and waits for its greeting.
+    /// Starts an agent over this transport and waits for its handshake.
     async fn start_via(
         &self,
         transport: &Transport,

@@ -157,8 +157,8 @@ impl Remotes {
         }
     }
     /// Sets the directory in which a host stores its agent if the user's home cannot hold it.
-    pub fn keep_agent_in(&self, host: &str, folder: &str) {
-        self.shared.program.set_fallback_dir(host, folder);
+    pub fn keep_agent_in(&self, host: &str, directory: &str) {
+        self.shared.program.set_fallback_dir(host, directory);
     }
     /// Sets the run for which agents started from now on lock their hosts against other runs; with
     /// `None` they take no lock. Also forgets pending handlers and the resumed run.
@@ -277,19 +277,19 @@ impl Remotes {
         for (agent, finished_handlers) in
             self.shared.pending_handlers.settle(host, play, remaining, resumed)
         {
-            agent.settle(finished_handlers).await;
+            agent.clear_pending_handlers(finished_handlers).await;
         }
     }
     /// Clears on a host the pending handlers with these names that this run has recorded.
     pub async fn withdraw(&self, host: &str, play: &str, names: &[String]) {
         for (agent, finished_handlers) in self.shared.pending_handlers.withdraw(host, play, names) {
-            agent.settle(finished_handlers).await;
+            agent.clear_pending_handlers(finished_handlers).await;
         }
     }
     /// Records on a host that the handlers of these names have run, whichever run notified them.
     pub async fn handled(&self, host: &str, play: &str, names: &[String]) {
         for (agent, finished_handlers) in self.shared.pending_handlers.handled(host, play, names) {
-            agent.settle(finished_handlers).await;
+            agent.clear_pending_handlers(finished_handlers).await;
         }
     }
     /// Records the end of a run on every agent; `succeeded` means that it succeeded on all hosts.
@@ -312,7 +312,7 @@ impl Remotes {
         let close_errors: Vec<String> = results.into_iter().flatten().collect();
         if succeeded && close_errors.is_empty() && hosts.iter().all(|host| host.all_agents_alive())
         {
-            futures::future::join_all(hosts.iter().map(|host| host.forget())).await;
+            futures::future::join_all(hosts.iter().map(|host| host.delete_resume_data())).await;
         }
         close_errors
     }
@@ -524,12 +524,12 @@ impl Remotes {
     /// turn.
     pub async fn hold(&self) {
         let hosts = self.hosts().all();
-        futures::future::join_all(hosts.iter().map(|host| host.hold())).await;
+        futures::future::join_all(hosts.iter().map(|host| host.hold_pipelined_requests())).await;
     }
     /// Stops all agents. Connections stay open for the next run for as long as ssh keeps them.
     pub async fn close(&self) {
         let hosts = std::mem::take(&mut *self.hosts()).all();
-        futures::future::join_all(hosts.iter().map(|host| host.leave())).await;
+        futures::future::join_all(hosts.iter().map(|host| host.stop_at_end_of_run())).await;
         if let Some(bus) = self.bus() {
             bus.leave().await;
         }

@@ -162,12 +162,12 @@ pub fn refuse_unknown(
                         .join(", ")
                 ))
             });
-            let familiar = Some(unsupported_parameters_message(module, given, declared));
+            let ansible_message = Some(unsupported_parameters_message(module, given, declared));
             return Err(ArgumentError {
                 message: format!("`{module}` has no argument `{key}`"),
                 argument: Some(key),
                 hint,
-                familiar,
+                familiar: ansible_message,
             });
         }
     }
@@ -216,8 +216,8 @@ pub fn refuse_missing(
     let Some(first) = missing.first() else { return Ok(()) };
     let message = format!("`{module}` needs the argument `{first}`");
     missing.sort_unstable();
-    let familiar = Some(format!("missing required arguments: {}", missing.join(", ")));
-    Err(ArgumentError { argument: None, message, hint: None, familiar })
+    let ansible_message = Some(format!("missing required arguments: {}", missing.join(", ")));
+    Err(ArgumentError { argument: None, message, hint: None, familiar: ansible_message })
 }
 
 /// Rejects a task that specifies none of these arguments. As in Ansible, `null` counts as
@@ -234,8 +234,8 @@ pub fn refuse_none_of(
         return Ok(());
     }
     let message = format!("`{module}` needs one of the arguments {}", one_of.join(", "));
-    let familiar = Some(format!("one of the following is required: {}", one_of.join(", ")));
-    Err(ArgumentError { argument: None, message, hint: None, familiar })
+    let ansible_message = Some(format!("one of the following is required: {}", one_of.join(", ")));
+    Err(ArgumentError { argument: None, message, hint: None, familiar: ansible_message })
 }
 
 /// Checks only that single-valued arguments are among their allowed choices. Use it if the other
@@ -254,7 +254,7 @@ pub fn check_choices(
     {
         let Some((name, value)) = find(given, argument) else { continue };
         if let Err(why) = chosen(value, argument.choices) {
-            parser.refuse(argument, name, value, &why, argument.choices);
+            parser.record_invalid_value(argument, name, value, &why, argument.choices);
             break;
         }
     }
@@ -287,14 +287,14 @@ pub fn read<T: FromValue>(
     given: &Map,
     argument: &Argument,
 ) -> Result<Option<T>, ArgumentError> {
-    let mut reading = ArgumentParser {
+    let mut parser = ArgumentParser {
         module,
         given,
         declared: std::slice::from_ref(argument).iter(),
         first_error: None,
     };
-    let value = reading.next::<Option<T>>(None);
-    reading.end(value)
+    let value = parser.next::<Option<T>>(None);
+    parser.end(value)
 }
 
 /// Parses a task's arguments in the order of their declarations.
@@ -328,12 +328,12 @@ impl<'a> ArgumentParser<'a> {
             Some((argument, Some((name, value)))) => {
                 let read = options::typed(argument, value).and_then(|value| T::from_value(&value));
                 read.unwrap_or_else(|why| {
-                    self.refuse(argument, name, value, &why, T::CHOICES);
+                    self.record_invalid_value(argument, name, value, &why, T::CHOICES);
                     T::blank()
                 })
             }
             Some((argument, None)) if argument.required => T::from_null().unwrap_or_else(|why| {
-                self.refuse(argument, argument.name, &Value::Null, &why, &[]);
+                self.record_invalid_value(argument, argument.name, &Value::Null, &why, &[]);
                 T::blank()
             }),
             Some((_, None)) => default.map_or_else(T::blank, |default| default()),
@@ -355,7 +355,7 @@ impl<'a> ArgumentParser<'a> {
     }
 
     /// Records the error for an argument's invalid value, with the nearest of `choices` as a hint.
-    fn refuse(
+    fn record_invalid_value(
         &mut self,
         argument: &Argument,
         name: &str,

@@ -293,14 +293,14 @@ impl Ledger {
         seen: Vec<Seen>,
     ) -> (Vec<Task>, Vec<(Resource, String)>) {
         self.declare(run, seen);
-        let is_own = |task: &Task| {
+        let belongs_to_run = |task: &Task| {
             task.project == run.project && run.hosts.iter().any(|host| host.host == task.host)
         };
         let (removed, remaining): (Vec<Task>, Vec<Task>) = self
             .tasks
             .into_iter()
             .partition(|task| task.dropped.is_some() && task.project == run.project);
-        let removed: Vec<Task> = removed.into_iter().filter(is_own).collect();
+        let removed: Vec<Task> = removed.into_iter().filter(belongs_to_run).collect();
         let describe_owner = |task: &Task| match task.project == run.project {
             true => format!("the host {}", task.host),
             false => format!("the project {}", task.project),
@@ -308,8 +308,8 @@ impl Ledger {
         let removed_keys: HashSet<(&str, &str)> =
             removed.iter().flat_map(|task| &task.resources).map(Resource::key).collect();
         let is_removed = |resource: &Resource| removed_keys.contains(&resource.key());
-        let others = remaining.iter().filter(|task| task.dropped.is_none());
-        let others = others
+        let declared_elsewhere = remaining.iter().filter(|task| task.dropped.is_none());
+        let declared_elsewhere = declared_elsewhere
             .flat_map(|task| {
                 task.resources
                     .iter()
@@ -317,7 +317,7 @@ impl Ledger {
                     .map(|r| (r.clone(), describe_owner(task)))
             })
             .collect();
-        (removed, others)
+        (removed, declared_elsewhere)
     }
 
     /// Reduces an undone task to the resources that are left of it, and removes it if there are
@@ -333,8 +333,8 @@ impl Ledger {
     /// Moves a project's tasks to the project `to`, or forgets them if `None`, and returns their
     /// number. Resources stay as they are.
     pub fn rename(&mut self, project: &str, to: Option<&str>) -> usize {
-        let is_own = |task: &Task| task.project == project;
-        let count = self.tasks.iter().filter(|task| is_own(task)).count();
+        let is_in_project = |task: &Task| task.project == project;
+        let count = self.tasks.iter().filter(|task| is_in_project(task)).count();
         match to {
             Some(to) => {
                 // If the new project already has the task, its record takes precedence.
@@ -345,14 +345,14 @@ impl Ledger {
                     .map(|t| (t.host.clone(), t.module.clone(), t.identity.clone()))
                     .collect();
                 self.tasks.retain(|t| {
-                    !is_own(t)
+                    !is_in_project(t)
                         || !known.contains(&(t.host.clone(), t.module.clone(), t.identity.clone()))
                 });
                 for task in self.tasks.iter_mut().filter(|task| task.project == project) {
                     (task.project, task.clone) = (to.to_owned(), Some(String::new()));
                 }
             }
-            None => self.tasks.retain(|task| !is_own(task)),
+            None => self.tasks.retain(|task| !is_in_project(task)),
         }
         count
     }
@@ -443,6 +443,8 @@ impl Ledger {
         }
     }
 
+    /// Merges the tasks that ran (`seen`) into the ledger. After a complete run, marks the
+    /// project's other tasks on that host as dropped.
     fn declare(&mut self, run: &Run, seen: Vec<Seen>) {
         self.adopt_renamed_tasks(run);
         let mut old = std::mem::take(&mut self.tasks);

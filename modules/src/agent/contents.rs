@@ -135,7 +135,7 @@ impl Contents {
     /// the current listing, to save round trips. Does nothing unless it is the listing's next entry
     /// and small.
     fn receive_small(&mut self, hash: &str) -> Result<(), ModuleError> {
-        let Some((listing, left)) = &self.current_listing else { return Ok(()) };
+        let Some((listing, bytes_left)) = &self.current_listing else { return Ok(()) };
         let small_file = |listed: Result<Listed<'_>, _>| match listed {
             Ok(Listed { kind: ListedKind::File { hash, size }, .. })
                 if size <= MAX_BATCHED_BLOB_BYTES =>
@@ -144,7 +144,7 @@ impl Contents {
             }
             _ => None,
         };
-        let mut entries = listing.last(*left);
+        let mut entries = listing.last(*bytes_left);
         if entries.next().and_then(small_file).is_none_or(|(first, _)| first != hash) {
             return Ok(());
         }
@@ -293,7 +293,7 @@ impl Blobs for Contents {
     }
 
     fn read_along(&mut self, current_listing: Option<(&Listing, usize)>) {
-        self.current_listing = current_listing.map(|(listing, left)| (listing.clone(), left));
+        self.current_listing = current_listing.map(|(listing, bytes_left)| (listing.clone(), bytes_left));
     }
 
     fn package_files(&mut self, names: Vec<String>) -> Vec<PackageFiles> {
@@ -318,8 +318,8 @@ impl Blobs for Contents {
         if messages.into_iter().any(|message| self.events.send(Event::send(message)).is_err()) {
             return false;
         }
-        // Other pieces are left over from a transfer that was abandoned.
-        let answer = self.chunks.iter().find(|piece| piece.hash == APPROVAL);
+        // Other chunks are left over from a transfer that was abandoned.
+        let answer = self.chunks.iter().find(|chunk| chunk.hash == APPROVAL);
         matches!(answer, Some(ContentChunk { data: Data::Bytes(bytes, _), .. }) if bytes == APPROVED)
     }
 
@@ -332,7 +332,7 @@ impl Blobs for Contents {
             return Vec::new();
         }
         // Anything else is left over from an abandoned transfer.
-        match self.chunks.iter().find(|piece| piece.hash == LATER_PACKAGES).map(|piece| piece.data)
+        match self.chunks.iter().find(|chunk| chunk.hash == LATER_PACKAGES).map(|chunk| chunk.data)
         {
             Some(Data::Bytes(names, _)) => {
                 String::from_utf8_lossy(&names).lines().map(str::to_owned).collect()
@@ -415,9 +415,9 @@ mod tests {
         let mut contents = Contents::new(events, chunks);
         let mut entries = listing.entries();
         for (at, text) in texts.iter().enumerate() {
-            let left = entries.left();
+            let bytes_left = entries.left();
             entries.next();
-            contents.read_along(Some((&listing, left)));
+            contents.read_along(Some((&listing, bytes_left)));
             if wanted(at) {
                 assert_eq!(&*contents.fetch(&hashes[at]).unwrap(), text.as_bytes());
             }

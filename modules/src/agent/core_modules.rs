@@ -39,7 +39,7 @@ pub(super) fn find(name: &str) -> Option<&'static Module> {
 /// Returns true if the core agent can handle a request. It cannot download anything, so an argument
 /// with a URL needs the full agent.
 pub(super) fn can_handle(request: &Request) -> bool {
-    let has_address = request
+    let has_url = request
         .args
         .values()
         .filter_map(|value| value.reveal().as_str())
@@ -47,7 +47,7 @@ pub(super) fn can_handle(request: &Request) -> bool {
     request.undo.is_none()
         && !host::ledger::needs_full_agent(request)
         && find(&request.module).is_some()
-        && !has_address
+        && !has_url
 }
 
 #[cfg(test)]

@@ -37,11 +37,11 @@ struct StderrLog;
 
 impl Subscriber for StderrLog {
     fn enabled(&self, metadata: &Metadata<'_>) -> bool {
-        let is_own = matches!(
+        let is_from_our_crates = matches!(
             metadata.target().split("::").next(),
             Some("certificates" | "containers" | "databases" | "host" | "modules" | "system")
         );
-        metadata.is_event() && *metadata.level() <= Level::DEBUG && is_own
+        metadata.is_event() && *metadata.level() <= Level::DEBUG && is_from_our_crates
     }
 
     fn event(&self, event: &Event<'_>) {

@@ -12,9 +12,9 @@ pub(super) const ABORTS_PROCESS: bool = cfg!(panic = "abort");
 /// Installs a panic hook that passes the message of each panic in another thread to `on_panic`. If
 /// panics abort, that thread is then parked for ever, so that the process lives on to report it.
 pub(super) fn install_hook(on_panic: impl Fn(String) + Send + Sync + 'static) {
-    let own = thread::current().id();
+    let installing_thread = thread::current().id();
     install_hook_for_all_threads(move |message| {
-        if thread::current().id() == own {
+        if thread::current().id() == installing_thread {
             return;
         }
         on_panic(message);
@@ -25,8 +25,8 @@ pub(super) fn install_hook(on_panic: impl Fn(String) + Send + Sync + 'static) {
     });
 }
 
-/// Installs a panic hook that prints each panic and passes its message to `on_panic`, in the panicking
-/// thread.
+/// Installs a panic hook that prints each panic and passes its message to `on_panic`, in the
+/// panicking thread.
 pub(super) fn install_hook_for_all_threads(on_panic: impl Fn(String) + Send + Sync + 'static) {
     set_hook(Box::new(move |panic| {
         eprintln!("engine agent: {panic}");

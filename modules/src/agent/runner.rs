@@ -131,14 +131,14 @@ pub(super) fn run_all(
                     limit,
                     since: Instant::now(),
                 }));
-                let (turn, live) = (request.turn, request.live);
-                if let Some(folder) = &request.folder {
+                let (queue_position, live) = (request.turn, request.live);
+                if let Some(directory) = &request.folder {
                     // Another user may not have access to the directory, and then stays in the
                     // current one.
-                    let _ = std::env::set_current_dir(folder);
+                    let _ = std::env::set_current_dir(directory);
                 }
                 // A retried task is waiting for an external change, so cached searches are stale.
-                if turn.is_none_or(|turn| last_step.replace(turn.number) == Some(turn.number)) {
+                if queue_position.is_none_or(|queue_position| last_step.replace(queue_position.number) == Some(queue_position.number)) {
                     host.forget_searches();
                 }
                 if !was_awaited && await_others(&request, &mut host, &mut waiting, jobs) {
@@ -165,7 +165,7 @@ pub(super) fn run_all(
                     if children.are_ended() {
                         return;
                     }
-                    failed = turn.or(failed);
+                    failed = queue_position.or(failed);
                 }
                 waiting.extend(jobs.try_iter());
                 match can_batch(&response, live, waiting.front()) {
@@ -173,7 +173,7 @@ pub(super) fn run_all(
                     false => Event::send(FromAgent::Done(response)),
                 }
             }
-            ToAgent::Close { run, well } => {
+            ToAgent::Close { run, well: has_succeeded } => {
                 let close_result = log.ledger.close(
                     &mut host,
                     ModuleRegistry {
@@ -183,14 +183,14 @@ pub(super) fn run_all(
                     &mut log.steps,
                     run,
                 );
-                log.steps.close(well);
+                log.steps.close(has_succeeded);
                 rollback::clean_up();
                 // The controller does not wait for this process to exit, so do this now.
                 sync_directories();
                 run_lock::release();
                 let ledger_error = close_result
                     .err()
-                    .map(|why| format!("what this run did is not in the ledger: {why}"));
+                    .map(|why| format!("this run could not be recorded in the ledger: {why}"));
                 let messages: Vec<String> =
                     ledger_error.into_iter().chain(store::take_notices()).collect();
                 Event::send(FromAgent::Closed(
@@ -266,10 +266,10 @@ pub(super) fn run_all(
                 plan_conditional_task(find, &mut host, *request, &what);
                 continue;
             }
-            ToAgent::Settle(done) => {
+            ToAgent::Settle(finished_handlers) => {
                 // If a handler cannot be removed, it runs again, which is safer than not running.
                 let _ =
-                    pending_handlers::place().map(|file| pending_handlers::settle(&file, &done));
+                    pending_handlers::place().map(|file| pending_handlers::settle(&file, &finished_handlers));
                 continue;
             }
             ToAgent::Forget => {

@@ -204,12 +204,12 @@ fn is_still_valid(
     let plan_result = run(find, host, &request.module, &request.args);
     let changes = host.finish();
     host.restore_plan(plan);
-    let is_open = |change: &Change| {
-        finished.open.iter().any(|open_resource| {
-            (&open_resource.kind, &open_resource.name) == (&change.kind, &change.name)
+    let needs_recheck = |change: &Change| {
+        finished.open.iter().any(|resource| {
+            (&resource.kind, &resource.name) == (&change.kind, &change.name)
         })
     };
-    plan_result.is_err() || !changes.iter().any(|change| change.is_persistent() && is_open(change))
+    plan_result.is_err() || !changes.iter().any(|change| change.is_persistent() && needs_recheck(change))
 }
 
 /// Runs a request, and returns its response with its journal and ledger records. With
@@ -286,56 +286,56 @@ fn execute_request(
         module,
         args,
         live,
-        fresh,
-        aside,
+        fresh: is_check_mode,
+        aside: runs_during_plan,
         environment,
-        owes,
-        remembered,
+        owes: notified_handlers,
+        remembered: is_drift_check,
         undo,
         secret,
-        unseen,
-        first,
-        declarer,
-        access,
-        gaps,
-        covered,
-        looks,
+        unseen: is_result_unused,
+        first: is_before_any_change,
+        declarer: task_id,
+        access: access_backup_id,
+        gaps: unknown_source,
+        covered: redacted_content,
+        looks: is_declared_read_only,
         packages,
-        only,
-        guard,
+        only: targets,
+        guard: rollback_timer,
         ..
     } = request;
-    let planned = aside.then(|| host.set_plan_aside());
+    let suspended_plan = runs_during_plan.then(|| host.set_plan_aside());
     let mut response = Response { id, ..Response::default() };
     host.begin(live, environment);
     tracked.into_iter().for_each(|task| host.track(task));
-    host.owes = owes;
-    access.into_iter().for_each(|run| host.enable_lockout_protection(run));
+    host.owes = notified_handlers;
+    access_backup_id.into_iter().for_each(|run| host.enable_lockout_protection(run));
     host.secret = secret;
-    covered.into_iter().for_each(|text| host.set_redacted_content(text));
-    host.unseen = unseen;
-    host.is_awaited = !first;
-    host.declarer = declarer;
+    redacted_content.into_iter().for_each(|text| host.set_redacted_content(text));
+    host.unseen = is_result_unused;
+    host.is_awaited = !is_before_any_change;
+    host.declarer = task_id;
     host.reviewed = packages;
     host.beginning = if live { log.beginning.take() } else { None };
-    let before = (looks && !live).then(|| host.overlay().clone());
+    let before = (is_declared_read_only && !live).then(|| host.overlay().clone());
     // Changes that are inspected again below must not be streamed.
     if !live
-        && !aside
-        && !looks
-        && !remembered
-        && gaps.is_none()
+        && !runs_during_plan
+        && !is_declared_read_only
+        && !is_drift_check
+        && unknown_source.is_none()
         && undo.is_none()
-        && only.is_none()
-        && guard.is_none()
+        && targets.is_none()
+        && rollback_timer.is_none()
     {
         host.allow_streaming(id);
         host.is_uncounted = true;
     }
-    if remembered {
+    if is_drift_check {
         host.mark_as_drift_check();
     }
-    if fresh {
+    if is_check_mode {
         host.enter_check_mode();
     }
     if let Some(limit) = limit {
@@ -348,7 +348,7 @@ fn execute_request(
     // A drift check or a check-mode task only compares, which any user may do.
     let result = match host
         .take_missing_privilege()
-        .filter(|_| result.is_ok() && !live && !remembered && !fresh)
+        .filter(|_| result.is_ok() && !live && !is_drift_check && !is_check_mode)
     {
         Some(failure) => Err(failure.into()),
         None => result,
@@ -366,19 +366,19 @@ fn execute_request(
     // changes.
     let is_outdated = |change: &Change| {
         change.kind == "command"
-            && planned
+            && suspended_plan
                 .as_ref()
                 .is_some_and(|plan| host.may_answer_differently(plan, &change.name, &args))
     };
-    let result = if only.is_none() && response.changes.iter().any(is_outdated) {
+    let result = if targets.is_none() && response.changes.iter().any(is_outdated) {
         Ok(command::unknown_result(result))
     } else {
         result
     };
-    if let Some(what) = gaps.as_ref().filter(|_| !live) {
+    if let Some(what) = unknown_source.as_ref().filter(|_| !live) {
         host.mark_partial_fields(&mut response.changes, what);
     }
-    if remembered && !live {
+    if is_drift_check && !live {
         ledger_file::retain_touched(&mut response.changes);
     }
     response.access = host.take_access();
@@ -393,7 +393,7 @@ fn execute_request(
         Ok(outcome) => {
             response.status = if outcome.skipped { Status::Skipped } else { Status::Done };
             response.returns = outcome.returns;
-            if gaps.is_some() {
+            if unknown_source.is_some() {
                 response
                     .returns
                     .iter_mut()
@@ -411,12 +411,12 @@ fn execute_request(
             if live && response.changes.iter().any(Change::is_persistent) {
                 retain_applied_changes(find, host, (&module, &args), &mut response.changes);
             }
-            let before = planned
+            let before = suspended_plan
                 .as_ref()
                 .and_then(|plan| plan.possible_creator_of(HostObject::Other).map(str::to_owned));
             response.status = match before {
                 Some(what) => {
-                    Status::Unknown(format!("{what} comes first; now: {}", failure.message))
+                    Status::Unknown(format!("{what} comes first; the task currently fails with: {}", failure.message))
                 }
                 None => Status::Failed(*failure),
             };
@@ -447,7 +447,7 @@ fn execute_request(
     {
         host.overlay().is_begun = true;
     }
-    if let Some(plan) = planned {
+    if let Some(plan) = suspended_plan {
         host.restore_plan(plan);
     }
     (response, traces)
@@ -512,12 +512,12 @@ pub(crate) fn run(
     name: &str,
     args: &Map,
 ) -> Result<Outcome, ModuleError> {
-    let done = run_by_name(find, host, name, args);
+    let result = run_by_name(find, host, name, args);
     match sync_new_files() {
-        Err(why) if done.is_ok() => {
+        Err(why) if result.is_ok() => {
             Err(ModuleError::failed(format!("some written data was not flushed to disk: {why}")))
         }
-        _ => done,
+        _ => result,
     }
 }
 
@@ -536,28 +536,28 @@ fn run_by_name(
 }
 
 /// Plans a task whose condition is unknown, and records in the overlay that what it would create
-/// may exist. `what` names it in messages.
+/// may exist. `description` names it in messages.
 pub(super) fn plan_conditional_task(
     find: ModuleLookup,
     host: &mut Host,
     request: Request,
-    what: &str,
+    description: &str,
 ) {
     let pattern =
         request.args.get("name").and_then(Value::as_str).filter(|name| name.contains(GAP));
     if let Some(pattern) = pattern.filter(|_| registry::stops_unit(&request.module, &request.args))
     {
-        return host.overlay().mark_units_unknown(pattern, what);
+        return host.overlay().mark_units_unknown(pattern, description);
     }
     let before = host.overlay().clone();
     host.begin(false, request.environment);
-    let done = run(find, host, &request.module, &request.args);
+    let result = run(find, host, &request.module, &request.args);
     let changes = host.finish();
     drop((host.take_warnings(), host.take_declared()));
     let after = std::mem::replace(host.overlay(), before);
-    match done {
-        Ok(_) => host.overlay().may_become(after, &changes, what),
-        Err(_) => host.overlay().add_possible_creator(what, PossibleEffects::Anything),
+    match result {
+        Ok(_) => host.overlay().may_become(after, &changes, description),
+        Err(_) => host.overlay().add_possible_creator(description, PossibleEffects::Anything),
     }
 }
 

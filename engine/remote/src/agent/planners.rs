@@ -8,17 +8,17 @@ use protocol::messages::ToAgent;
 use std::sync::Arc;
 use tokio::sync::{Mutex, MutexGuard};
 
-type ByTree = HashMap<String, Arc<Agent>>;
+type ByFileSystem = HashMap<String, Arc<Agent>>;
 
 /// The agents that hold the overlays of one inventory host, across connections and users. They are
 /// keyed by file system, because some plays for a host run on the controller.
 #[derive(Default)]
-pub(crate) struct Planners(Mutex<ByTree>);
+pub(crate) struct Planners(Mutex<ByFileSystem>);
 
 impl Planners {
     /// Makes `agent` the one that plans for its machine, moving the overlay to it from the previous
     /// one. No other can take over while the returned lock guard is held.
-    pub(crate) async fn make_planner(&self, agent: &Arc<Agent>) -> Result<MutexGuard<'_, ByTree>> {
+    pub(crate) async fn make_planner(&self, agent: &Arc<Agent>) -> Result<MutexGuard<'_, ByFileSystem>> {
         let mut planners = self.0.lock().await;
         if let Some(previous) =
             planners.get(&agent.tree).filter(|previous| !Arc::ptr_eq(previous, agent))
@@ -30,7 +30,7 @@ impl Planners {
                     agent
                         .send(&ToAgent::LeaveOpen {
                             path: None,
-                            why: "the agent's log before the error".into(),
+                            why: "a task planned before the agent exited".into(),
                         })
                         .await?
                 }
@@ -48,10 +48,10 @@ impl Planners {
     ) -> Option<Arc<Agent>> {
         let planners = self.0.lock().await;
         let mut live_planners = planners.values().filter(|planner| planner.alive());
-        let same_tree = live_planners
+        let same_machine = live_planners
             .clone()
             .find(|planner| host_agents.iter().any(|agent| agent.tree == planner.tree));
-        same_tree.or_else(|| live_planners.find(|planner| !planner.is_local())).cloned()
+        same_machine.or_else(|| live_planners.find(|planner| !planner.is_local())).cloned()
     }
 
     /// Removes agents that are about to be stopped.

@@ -25,7 +25,7 @@ impl Agent {
         *lock(&self.names) = reply.ok();
     }
 
-    /// Takes the reply to `ask_names`; `None` if there is none.
+    /// Takes the reply to `request_ledger_names`; `None` if there is none.
     pub(crate) async fn take_ledger_names(&self) -> Option<Vec<Name>> {
         let reply = lock(&self.names).take()?;
         let FromAgent::Undeclared(undeclared_reply) = reply.receive().await.ok()? else {

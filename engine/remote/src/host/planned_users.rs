@@ -98,12 +98,12 @@ impl Host {
 }
 
 /// Adjusts a response that another user's agent planned for a user who does not exist yet: new
-/// files get that owner and an unknown group. The status is unknown without `is_home_known`, or if the
-/// task did not succeed.
+/// files get that owner and an unknown group. The status is unknown without `is_home_known`, or if
+/// the task did not succeed.
 fn adjust_for_planned_user(user: &str, mut response: Response, is_home_known: bool) -> Response {
     if !is_home_known || !matches!(response.status, Status::Done | Status::Skipped) {
         return Response {
-            status: Status::Unknown(format!("runs as the user {user}, to be made first")),
+            status: Status::Unknown(format!("runs as the user {user}, who does not exist yet")),
             ..response
         };
     }
@@ -124,7 +124,7 @@ fn adjust_for_planned_user(user: &str, mut response: Response, is_home_known: bo
 /// Rewrites the user facts that another user gathered so that they describe `user`, who does not
 /// exist yet; ids, GECOS and shell become unknown.
 fn rewrite_user_facts(user: &str, home: Option<&str>, facts: &mut Map) {
-    let unknown_value = || Value::unknown(format!("an account of {user}, to be made first"));
+    let unknown_value = || Value::unknown(format!("the account of {user}, which does not exist yet"));
     for (name, value) in facts.iter_mut() {
         match name.as_str() {
             Some("ansible_user_id") => *value = Value::str(user),

@@ -72,7 +72,7 @@ pub(crate) async fn start(
 
 /// Installs the agent where every user on the host can run it. `root` specifies how to become root,
 /// unless the login user is root.
-pub(crate) async fn share(
+pub(crate) async fn install_for_all_users(
     host: &str,
     transport: &Transport,
     program: &Program,
@@ -82,29 +82,29 @@ pub(crate) async fn share(
     start_from(AgentLocation::Shared, host, transport, program, root, None).await.map(drop)
 }
 
-/// Runs the bootstrap script, which finds or uploads the agent at `place`, and returns the running
-/// agent. Retries with a terminal, or with another compression, agent or directory, if that may
-/// help.
+/// Runs the bootstrap script, which finds or uploads the agent at `location`, and returns the
+/// running agent. Retries with a terminal, or with another compression, agent or directory, if that
+/// may help.
 async fn start_from(
-    mut place: AgentLocation,
+    mut location: AgentLocation,
     host: &str,
     transport: &Transport,
     program: &Program,
     user: Option<&Become>,
     claim: Option<String>,
 ) -> Result<Started, StartError> {
-    let all_forms = if matches!(transport, Transport::Ssh(_) | Transport::Bus(_)) {
+    let all_formats = if matches!(transport, Transport::Ssh(_) | Transport::Bus(_)) {
         Form::ALL.to_vec()
     } else {
         Vec::new()
     };
-    let (mut forms, mut terminal, mut tried_other_platform) = (all_forms.clone(), false, false);
+    let (mut formats, mut terminal, mut tried_other_platform) = (all_formats.clone(), false, false);
     loop {
         let bootstrap_script = script(
             &program.agents().await?,
-            &forms,
+            &formats,
             claim.as_deref(),
-            place,
+            location,
             program.fallback_dir_of(host).as_deref(),
         );
         let escalation = user.map(|user| Escalation::new(host, user)).transpose()?;
@@ -121,7 +121,7 @@ async fn start_from(
         tracing::debug!(
             host,
             become_user = user.map(|user| user.user.as_str()),
-            ?place,
+            ?location,
             terminal,
             "starting the agent"
         );
@@ -141,12 +141,12 @@ async fn start_from(
                 tried_other_platform = true;
             }
             Ok(StartOutcome::NoDirectory(error)) => return Err(StartError::NoDirectory(error)),
-            received => match received?.started_or_drop_compression(&mut forms) {
+            received => match received?.started_or_drop_compression(&mut formats) {
                 Ok(Some(started)) => return Ok(started),
                 Ok(None) => {}
                 // The user may have no room in the home directory, even if the disk has free space.
-                Err(_) if place == AgentLocation::Home => {
-                    (forms, place) = (all_forms.clone(), AgentLocation::TempDir)
+                Err(_) if location == AgentLocation::Home => {
+                    (formats, location) = (all_formats.clone(), AgentLocation::TempDir)
                 }
                 Err(error) => return Err(error.into()),
             },
@@ -219,7 +219,7 @@ async fn receive(
 ) -> Result<StartOutcome> {
     let Channel { mut stdin, stdout, stderr, ending } = channel;
     let (stdout, stderr_tail) = (BufReader::new(stdout), agent_log::follow(host, stderr));
-    let mut start = BootstrapSession {
+    let mut session = BootstrapSession {
         host,
         stdout,
         stderr_tail,
@@ -229,7 +229,7 @@ async fn receive(
         shell_started: false,
     };
     let first_answer = tokio::select! {
-        first_answer = start.answer(&mut stdin) => first_answer?,
+        first_answer = session.answer(&mut stdin) => first_answer?,
         () = silence => return Err(Box::new(lost(host).note("the host stopped responding"))),
     };
     let (mut answer, mut uploaded_form) = (first_answer, None);
@@ -244,20 +244,20 @@ async fn receive(
             Form::ALL.into_iter().find(|candidate| candidate.word() == form).unwrap_or(Form::Raw);
         let agent = agent.core.as_deref().filter(|_| part == "core").unwrap_or(agent);
         tracing::debug!(host, machine, part, compression = form.word(), "uploading the agent");
-        answer = start.send(&mut stdin, agent.compressed(form).await?).await?;
+        answer = session.send(&mut stdin, agent.compressed(form).await?).await?;
         uploaded_form = Some(form);
     }
     if let Some(uname) = answer.strip_prefix("machine ") {
         return Ok(StartOutcome::OtherPlatform(uname.to_owned()));
     }
     if answer == escalation::NO_SUCH_USER
-        && let Some(escalation) = &start.escalation
+        && let Some(escalation) = &session.escalation
     {
         return Err(Box::new(escalation.unknown_user_error()));
     }
     let Some(machine) = answer.strip_prefix("have ") else {
-        start.stderr_tail.end().await;
-        let error = Box::new(script_error(host, &answer, &start.stderr_tail));
+        session.stderr_tail.end().await;
+        let error = Box::new(script_error(host, &answer, &session.stderr_tail));
         return match uploaded_form {
             Some(form) if answer == "broken" => Ok(StartOutcome::UploadCorrupt(form, error)),
             _ if answer == "nowhere" => Ok(StartOutcome::NoDirectory(error)),
@@ -265,11 +265,11 @@ async fn receive(
         };
     };
     let full_agent = agent_for(machine).cloned();
-    let ending = start.ending.take().unwrap_or_else(|| Box::pin(async { 255 }));
+    let ending = session.ending.take().unwrap_or_else(|| Box::pin(async { 255 }));
     Ok(StartOutcome::Started(Started {
         stdin,
-        stdout: Box::new(start.stdout),
-        stderr_tail: start.stderr_tail,
+        stdout: Box::new(session.stdout),
+        stderr_tail: session.stderr_tail,
         ending,
         full: full_agent,
     }))

@@ -194,7 +194,7 @@ impl Escalation {
         }
     }
 
-    /// Returns the error that explains a failed escalation, from its stderr `stderr`, the host's
+    /// Returns the error that explains a failed escalation, from its `stderr`, the host's
     /// other output `unexpected_lines` and the exit code.
     pub(crate) fn escalation_error(
         &self,
@@ -209,7 +209,7 @@ impl Escalation {
             unexpected_lines.iter().any(|line| line.contains("account is currently not available"));
         let error = if has_no_shell {
             failure(format!(
-                "{name} to `{user}` failed on {host}: an account there has no login shell"
+                "{name} to `{user}` failed on {host}: the login user or the target user has no login shell"
             ))
         } else if stderr_contains_any(&[
             "not in the sudoers",
@@ -486,7 +486,7 @@ mod tests {
             .escalation_error("", noise, 1);
         assert_eq!(
             closed.summary,
-            "su to `app` failed on web: an account there has no login shell"
+            "su to `app` failed on web: the login user or the target user has no login shell"
         );
     }
 }

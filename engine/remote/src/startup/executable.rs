@@ -103,7 +103,7 @@ impl Executable {
 
     /// Returns the full agent at `path`, with the core agent named `core_name` in the same
     /// directory if `is_current` accepts that.
-    pub(crate) fn in_folder(
+    pub(crate) fn with_sibling_core(
         path: &Path,
         core_name: &str,
         machine: &'static Machine,

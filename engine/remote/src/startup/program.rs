@@ -22,10 +22,10 @@ pub(crate) struct Program {
     /// The path to open and execute. For the running program this is `/proc/self/exe`, which stays
     /// valid if the file is replaced.
     pub(crate) file: PathBuf,
-    /// The loaded agents. Agents in `folders` are added when a host needs them.
+    /// The loaded agents. Agents in `search_dirs` are added when a host needs them.
     agents: Mutex<Vec<Arc<Executable>>>,
     /// The directories to search for other agents.
-    folders: Vec<PathBuf>,
+    search_dirs: Vec<PathBuf>,
     /// Each host's fallback directory for the agent, if its home directory is unusable.
     fallback_dirs: Mutex<HashMap<String, String>>,
 }
@@ -37,12 +37,12 @@ impl Program {
         let file =
             if cfg!(target_os = "linux") { PathBuf::from("/proc/self/exe") } else { path.clone() };
         let configured_dir = std::env::var_os(AGENTS_DIR_VARIABLE)
-            .filter(|folder| !folder.is_empty())
+            .filter(|directory| !directory.is_empty())
             .map(PathBuf::from);
-        let folders: Vec<PathBuf> =
+        let search_dirs: Vec<PathBuf> =
             configured_dir.into_iter().chain(path.parent().map(Path::to_owned)).collect();
         let agents = Executable::all_embedded().into_iter().map(Arc::new).collect();
-        Program { path, file, agents: Mutex::new(agents), folders, fallback_dirs: Mutex::default() }
+        Program { path, file, agents: Mutex::new(agents), search_dirs, fallback_dirs: Mutex::default() }
     }
 
     /// Locks the list of agents. On first use, adds the agent for this machine's architecture
@@ -50,7 +50,7 @@ impl Program {
     fn lock_agents(&self) -> MutexGuard<'_, Vec<Arc<Executable>>> {
         let mut agents = self.agents.lock().unwrap_or_else(PoisonError::into_inner);
         if !agents.iter().any(|agent| agent.machine == Machine::local()) {
-            let agent = Program::choose_external_agent(&self.path, &self.file, &self.folders);
+            let agent = Program::choose_external_agent(&self.path, &self.file, &self.search_dirs);
             tracing::debug!(
                 "hosts with this machine's architecture receive {}",
                 agent.path().display()
@@ -63,10 +63,10 @@ impl Program {
     /// Chooses the agent for this machine's architecture if none is embedded. In order of
     /// preference:
     ///
-    /// 1. `engine-agent-ARCH` in one of `folders`, unless it is older than the program;
+    /// 1. `engine-agent-ARCH` in one of `search_dirs`, unless it is older than the program;
     /// 2. `engine-agent` beside the program, if it was built from the same sources;
     /// 3. the program itself, which is several times larger.
-    fn choose_external_agent(path: &Path, file: &Path, folders: &[PathBuf]) -> Executable {
+    fn choose_external_agent(path: &Path, file: &Path, search_dirs: &[PathBuf]) -> Executable {
         let local_machine = Machine::local();
         let modified_at = |path: &Path| path.metadata().and_then(|data| data.modified()).ok();
         let name = format!("engine-agent-{}", local_machine.name);
@@ -74,9 +74,9 @@ impl Program {
             modified_at(agent).is_some_and(|modified| Some(modified) >= modified_at(file))
         };
         if let Some(agent) =
-            folders.iter().map(|folder| folder.join(&name)).find(|agent| is_current(agent))
+            search_dirs.iter().map(|directory| directory.join(&name)).find(|agent| is_current(agent))
         {
-            return Executable::in_folder(
+            return Executable::with_sibling_core(
                 &agent,
                 &core_name(local_machine),
                 local_machine,
@@ -85,7 +85,7 @@ impl Program {
         }
         let sibling_agent = path.with_file_name("engine-agent");
         if is_same_build(&sibling_agent) {
-            Executable::in_folder(&sibling_agent, "engine-core-agent", local_machine, is_same_build)
+            Executable::with_sibling_core(&sibling_agent, "engine-core-agent", local_machine, is_same_build)
         } else {
             Executable::at(path, file, local_machine)
         }
@@ -94,12 +94,12 @@ impl Program {
     /// Describes the executable at `path`, rather than the running one. It serves as its own agent.
     pub(crate) fn at(path: &Path) -> Program {
         let agent = Executable::at(path, path, Machine::local());
-        let folders = path.parent().map(Path::to_owned).into_iter().collect();
+        let search_dirs = path.parent().map(Path::to_owned).into_iter().collect();
         Program {
             path: path.to_owned(),
             file: path.to_owned(),
             agents: Mutex::new(vec![Arc::new(agent)]),
-            folders,
+            search_dirs,
             fallback_dirs: Mutex::default(),
         }
     }
@@ -107,23 +107,23 @@ impl Program {
     /// Sets the directory (`ansible_remote_tmp`) in which a host stores the agent if its user's
     /// home is unusable. The path becomes part of a shell command, so it is ignored unless it
     /// starts with `/`, `~/` or `$HOME/` and has no other special characters.
-    pub(crate) fn set_fallback_dir(&self, host: &str, folder: &str) {
-        let folder = folder
+    pub(crate) fn set_fallback_dir(&self, host: &str, directory: &str) {
+        let directory = directory
             .strip_prefix("~/")
-            .map_or_else(|| folder.to_owned(), |relative| format!("$HOME/{relative}"));
+            .map_or_else(|| directory.to_owned(), |relative| format!("$HOME/{relative}"));
         let is_shell_safe =
             |path: &str| path.chars().all(|c| c.is_alphanumeric() || "/._-+@%,: ".contains(c));
-        if folder.strip_prefix("$HOME").unwrap_or(&folder).starts_with('/')
-            && is_shell_safe(folder.strip_prefix("$HOME").unwrap_or(&folder))
+        if directory.strip_prefix("$HOME").unwrap_or(&directory).starts_with('/')
+            && is_shell_safe(directory.strip_prefix("$HOME").unwrap_or(&directory))
         {
             self.fallback_dirs
                 .lock()
                 .unwrap_or_else(PoisonError::into_inner)
-                .insert(host.to_owned(), folder);
+                .insert(host.to_owned(), directory);
         }
     }
 
-    /// Returns the fallback directory that `place` set for a host, if any.
+    /// Returns the fallback directory that `set_fallback_dir` set for a host, if any.
     pub(crate) fn fallback_dir_of(&self, host: &str) -> Option<String> {
         self.fallback_dirs.lock().unwrap_or_else(PoisonError::into_inner).get(host).cloned()
     }
@@ -147,18 +147,18 @@ impl Program {
                 Kind::Unreachable,
                 format!("{host} is a `{uname}` machine, for which there is no agent"),
             );
-            return Err(Box::new(error.hint("only `raw` works there")));
+            return Err(Box::new(error.hint("only the `raw` module works on this host")));
         };
         let name = format!("engine-agent-{}", machine.name);
         let found =
-            self.folders.iter().map(|folder| folder.join(&name)).find(|path| path.is_file());
+            self.search_dirs.iter().map(|directory| directory.join(&name)).find(|path| path.is_file());
         let Some(path) = found else {
             return Err(Box::new(self.missing_agent_error(host, uname, machine, &name)));
         };
         let mut agents = self.lock_agents();
         // Another host may have loaded it concurrently.
         if !agents.iter().any(|agent| agent.machine == machine) {
-            agents.push(Arc::new(Executable::in_folder(
+            agents.push(Arc::new(Executable::with_sibling_core(
                 &path,
                 &core_name(machine),
                 machine,
@@ -178,14 +178,14 @@ impl Program {
         name: &str,
     ) -> Diagnostic {
         let Machine { target, compiler, .. } = machine;
-        let folder =
-            self.folders.first().map_or_else(|| ".".into(), |folder| folder.display().to_string());
+        let directory =
+            self.search_dirs.first().map_or_else(|| ".".into(), |directory| directory.display().to_string());
         let linker = format!("CARGO_TARGET_{}_LINKER", target.to_uppercase().replace('-', "_"));
         Diagnostic::new(Kind::Unreachable, format!("{host} is a `{uname}` machine, and this program has no agent for it"))
             .note(format!("release builds embed the agent; this build looked for {name} in {}", self.describe_search_dirs()))
             .hint(format!(
                 "in a clone of engine {}: `rustup target add {target} && {linker}={compiler}-gcc cargo build --profile agent -p modules \
-                 --bin engine-agent --features agent --target {target} && cp target/{target}/agent/engine-agent {folder}/{name}`",
+                 --bin engine-agent --features agent --target {target} && cp target/{target}/agent/engine-agent {directory}/{name}`",
                 env!("CARGO_PKG_VERSION")
             ))
     }
@@ -193,7 +193,7 @@ impl Program {
     /// Lists the directories that are searched for agents, for an error message.
     fn describe_search_dirs(&self) -> String {
         let dirs: Vec<String> =
-            self.folders.iter().map(|folder| folder.display().to_string()).collect();
+            self.search_dirs.iter().map(|directory| directory.display().to_string()).collect();
         dirs.join(" and ")
     }
 }

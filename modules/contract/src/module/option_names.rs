@@ -36,7 +36,7 @@ pub(crate) fn refuse_options(
             return Err(ArgumentError {
                 argument: Some(given_name.to_owned()),
                 message: format!(
-                    "`{given_name}` of `{module}` cannot begin with a dash: `{word}` would be an option for programs"
+                    "`{given_name}` of `{module}` cannot begin with a dash: `{word}` would be parsed as a command-line option"
                 ),
                 hint: is_path.then(|| format!("write `./{word}`")),
                 familiar: None,
@@ -48,10 +48,10 @@ pub(crate) fn refuse_options(
 
 /// Returns the first item of a value that looks like an option. A list may be written as a
 /// comma-separated string.
-fn option_in(value: &Value, listed: bool) -> Option<String> {
+fn option_in(value: &Value, is_list: bool) -> Option<String> {
     let is_option = |word: &&str| word.len() > 1 && word.starts_with('-');
     match value.reveal() {
-        Value::Str(text) if listed => {
+        Value::Str(text) if is_list => {
             text.split(',').map(str::trim).find(is_option).map(str::to_owned)
         }
         Value::Str(text) => Some(text.as_ref()).filter(is_option).map(str::to_owned),

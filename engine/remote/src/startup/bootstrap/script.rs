@@ -25,19 +25,19 @@ const SHARED_DIR: &str = "/var/cache/engine";
 /// `agents`. `fallback_dir` is a fallback directory if the home directory is unusable.
 ///
 /// A host that lacks the full agent receives the core agent, if there is one and the transport is
-/// worth compressing for (`forms` is not empty).
+/// worth compressing for (`formats` is not empty).
 pub(super) fn script(
     agents: &[(Arc<Executable>, Identity)],
-    forms: &[Form],
+    formats: &[Form],
     claim: Option<&str>,
-    place: AgentLocation,
+    location: AgentLocation,
     fallback_dir: Option<&str>,
 ) -> String {
     let machine_cases = agents.iter().map(|(agent, Identity { hash, size, core })| {
         let names: Vec<String> = agent.machine.names().map(|name| format!("\"{name}\"")).collect();
         let xz = if agent.is_available_as(Form::Xz) { "1" } else { "" };
         // Only root could install the full agent next to a shared core agent.
-        let core = core.as_ref().filter(|_| !forms.is_empty() && place != AgentLocation::Shared);
+        let core = core.as_ref().filter(|_| !formats.is_empty() && location != AgentLocation::Shared);
         let core = core.map_or_else(
             || "C=; T=0".to_owned(),
             |core| format!("C={}; T={}", core.hash, core.size),
@@ -49,7 +49,7 @@ pub(super) fn script(
         )
     });
     let machine_cases: String = machine_cases.collect();
-    let decompressors = forms.iter().flat_map(|form| {
+    let decompressors = formats.iter().flat_map(|form| {
         let decompressors: &[(&str, &str)] = match form {
             // apt decompresses packages with its helper, so it exists on hosts without zstd.
             Form::Zstd => &[
@@ -67,21 +67,21 @@ pub(super) fn script(
     });
     let decompressors: String = decompressors.collect();
     let not_symlink_test = |path: &str| format!("if [ -L \"{path}\" ]; then false; fi");
-    let fallback_dirs = match place {
+    let fallback_dirs = match location {
         AgentLocation::Shared => format!("\"{SHARED_DIR}\""),
         _ => {
-            let folders = fallback_dir.into_iter().chain(["/var/tmp", "/tmp", "/dev/shm"]);
-            folders.map(|folder| format!("\"{folder}/.engine-$i\"")).collect::<Vec<_>>().join(" ")
+            let directories = fallback_dir.into_iter().chain(["/var/tmp", "/tmp", "/dev/shm"]);
+            directories.map(|directory| format!("\"{directory}/.engine-$i\"")).collect::<Vec<_>>().join(" ")
         }
     };
-    let mode = if place == AgentLocation::Shared { 755 } else { 700 };
+    let mode = if location == AgentLocation::Shared { 755 } else { 700 };
     // Keep the previous version's agents for controllers that still use them.
     let first_stale_line =
         if agents.iter().any(|(_, identity)| identity.core.is_some()) { 4 } else { 3 };
     let lines = [
         "PATH=\"$PATH:/usr/local/sbin:/usr/local/bin:/usr/sbin:/usr/bin:/sbin:/bin\"; export PATH".to_owned(),
         format!("say() {{ echo; echo \"{MARK}$*\"; }}"),
-        format!("h={}", if place == AgentLocation::Home { "1" } else { "" }),
+        format!("h={}", if location == AgentLocation::Home { "1" } else { "" }),
         "c=; if [ -z \"$h\" ]; then :; elif [ -n \"$XDG_CACHE_HOME\" ] && [ -O \"$XDG_CACHE_HOME\" ]; then c=\"$XDG_CACHE_HOME\"; \
          elif [ -n \"$HOME\" ] && [ -O \"$HOME\" ]; then c=\"$HOME/.cache\"; fi"
             .to_owned(),
