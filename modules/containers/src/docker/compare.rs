@@ -56,19 +56,19 @@ pub fn satisfies(shape: Shape, strictness: Strictness, wanted: &Json, existing: 
         }
         Shape::Set => {
             let (wanted, existing) = (list(wanted), list(existing));
-            let all =
+            let contains_wanted =
                 wanted.iter().all(|item| existing.iter().any(|other| item_matches(item, other)));
-            all && (!strict
+            contains_wanted && (!strict
                 || existing.iter().all(|other| wanted.iter().any(|item| item_matches(item, other))))
         }
         Shape::Dict => {
             let empty = serde_json::Map::new();
             let (wanted, existing) =
                 (wanted.as_object().unwrap_or(&empty), existing.as_object().unwrap_or(&empty));
-            let all = wanted
+            let contains_wanted = wanted
                 .iter()
                 .all(|(key, value)| existing.get(key).is_some_and(|other| same(value, other)));
-            all && (!strict || existing.keys().all(|key| wanted.contains_key(key)))
+            contains_wanted && (!strict || existing.keys().all(|key| wanted.contains_key(key)))
         }
     }
 }

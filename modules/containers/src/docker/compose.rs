@@ -30,7 +30,8 @@ arguments! {
         project_src: Option<PathBuf>,
         /// The Compose file as a dictionary, instead of `project_src`. Requires `project_name`.
         definition: Option<Map>,
-        /// The project's name. Defaults to the name in the Compose file, then to the directory name.
+        /// The project's name. Defaults to the name in the Compose file, then to the directory
+        /// name.
         project_name: Option<String>,
         /// The Compose files to merge, relative to `project_src`.
         files: Vec<PathBuf> = Vec::new(),
@@ -129,7 +130,8 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
     })
 }
 
-/// Runs Compose, and records the changes that it reports.
+/// Runs Compose, and records the changes that it reports. Containers and images are not listed if
+/// nothing uses the task's return values (`host.unseen`).
 fn apply(args: &Args, project: &Project, host: &mut Host) -> Result<Outcome, ModuleError> {
     let compose = Compose::new(args, project);
     let running = running_containers(args, &compose, host)?;
@@ -146,7 +148,7 @@ fn apply(args: &Args, project: &Project, host: &mut Host) -> Result<Outcome, Mod
     let events = events::parse(&stderr, running.as_deref());
     let mut changes = events::changes(&events, false);
     changes.extend(build_change(args));
-    // A reviewed apply has checked the changes in a rehearsal.
+    // If the apply is limited to a reviewed plan, a dry run has already checked these changes.
     changes.into_iter().for_each(|change| host.record_reported("docker_compose_v2", change));
     let mut outcome = Outcome::new()
         .with("actions", events::actions(&events))
@@ -162,7 +164,8 @@ fn apply(args: &Args, project: &Project, host: &mut Host) -> Result<Outcome, Mod
     Ok(outcome)
 }
 
-/// Predicts the changes with Compose's dry run.
+/// Predicts the changes with Compose's dry run. Containers and images are not listed if nothing
+/// uses the task's return values (`host.unseen`).
 fn plan(args: &Args, mut project: Project, host: &mut Host) -> Result<Outcome, ModuleError> {
     let model = project.resolve(args, host)?;
     let name = model["name"].as_str().unwrap_or_default();

@@ -72,8 +72,8 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
     if let Some(user) = &args.user {
         body["User"] = json!(user);
     }
-    if let Some(folder) = &args.chdir {
-        body["WorkingDir"] = json!(folder);
+    if let Some(directory) = &args.chdir {
+        body["WorkingDir"] = json!(directory);
     }
     let line = words
         .iter()
@@ -126,7 +126,7 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
     let exec_inspection =
         host.docker_get(&engine, &format!("/exec/{id}/json"))?.unwrap_or_default();
     let rc = exec_inspection["ExitCode"].as_i64().unwrap_or(0);
-    let shown = |bytes: Vec<u8>| {
+    let output_value = |bytes: Vec<u8>| {
         let text = String::from_utf8_lossy(&bytes).into_owned();
         Value::from(if args.strip_empty_ends {
             text.trim_end_matches(['\r', '\n']).to_string()
@@ -136,10 +136,10 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
     };
     if rc != 0 {
         return Err(Failure::new(NON_ZERO_EXIT)
-            .with("stdout", shown(out))
-            .with("stderr", shown(err))
+            .with("stdout", output_value(out))
+            .with("stderr", output_value(err))
             .with("rc", rc)
             .into());
     }
-    Ok(Outcome::new().with("stdout", shown(out)).with("stderr", shown(err)).with("rc", rc))
+    Ok(Outcome::new().with("stdout", output_value(out)).with("stderr", output_value(err)).with("rc", rc))
 }

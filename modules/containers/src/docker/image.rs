@@ -209,12 +209,12 @@ pub fn build(
 ) -> Result<(Option<Json>, Option<String>), ModuleError> {
     let path = suboption(build, "path")
         .ok_or_else(|| Failure::new("missing required arguments: path found in build"))?;
-    let folder = PathBuf::from_value(path)
+    let directory = PathBuf::from_value(path)
         .map_err(|why| ModuleError::failed(format!("build.path {why}")))?;
     let query = query(build, name)?;
     let mut output = None;
     let image = build_or_load(name, force, engine, host, |host| {
-        output = Some(run_build(&folder, &query, build, engine, host)?);
+        output = Some(run_build(&directory, &query, build, engine, host)?);
         Ok(())
     })?;
     Ok((image, output))
@@ -283,13 +283,13 @@ fn load(
     let error_context = format!("Error loading image {name}");
     let answer = host.docker_modify(engine, &call)?.unwrap_or_default().require(&error_context)?;
     let lines = parse_progress_stream(&answer.body, &error_context)?;
-    let words: String = lines.iter().filter_map(|line| line["stream"].as_str()).collect();
+    let output: String = lines.iter().filter_map(|line| line["stream"].as_str()).collect();
     if host.docker_get(engine, &format!("/images/{}/json", escape_image_name(name)))?.is_none() {
         return Err(Failure::new(format!(
             "The archive did not contain image '{name}'. Instead, found: {}",
-            words.trim()
+            output.trim()
         ))
-        .with("stdout", words)
+        .with("stdout", output)
         .into());
     }
     Ok(())
@@ -360,16 +360,16 @@ fn query(build: &Map, name: &str) -> Result<String, ModuleError> {
         .join("&"))
 }
 
-/// Sends `folder` to Docker as the build context and builds the image. Returns the build's log.
+/// Sends `directory` to Docker as the build context and builds the image. Returns the build's log.
 fn run_build(
-    folder: &std::path::Path,
+    directory: &std::path::Path,
     query: &str,
     build: &Map,
     engine: &Engine,
     host: &mut Host,
 ) -> Result<String, ModuleError> {
     let dockerfile = suboption(build, "dockerfile").map_or_else(|| "Dockerfile".to_string(), text);
-    let context = host.build_context(folder, &dockerfile)?;
+    let context = host.build_context(directory, &dockerfile)?;
     let request_timeout = suboption(build, "http_timeout")
         .and_then(Value::as_int)
         .and_then(|s| u64::try_from(s).ok())
@@ -390,8 +390,8 @@ fn run_build(
     Ok(lines.iter().filter_map(|line| line["stream"].as_str()).collect())
 }
 
-/// Saves an image as a tar archive that Docker can load, unless the file already holds this image
-/// under this name.
+/// Saves an image as a tar archive that Docker can load, unless the file already contains this
+/// image under this name.
 fn archive(
     name: &str,
     path: &std::path::Path,
@@ -463,17 +463,17 @@ fn archive_contents(content: &[u8]) -> (Vec<String>, Vec<String>) {
     (ids, names)
 }
 
-/// Tags the image `name` as `other`. If that tag belongs to another image, it is moved only with
+/// Tags the image `name` as `new_name`. If that tag belongs to another image, it is moved only with
 /// `force`.
 fn tag_as(
     name: &str,
     image: Option<&Json>,
-    other: &str,
+    new_name: &str,
     force: bool,
     engine: &Engine,
     host: &mut Host,
 ) -> Result<(), ModuleError> {
-    let existing = find(other, engine, host)?;
+    let existing = find(new_name, engine, host)?;
     let same = match (&existing, image) {
         (Some(existing), Some(image)) => existing["Id"] == image["Id"],
         (Some(existing), None) => existing.is_null(),
@@ -487,9 +487,9 @@ fn tag_as(
         image.map_or_else(|| Value::unknown(format!("the image {name}")), |i| value(&i["Id"]));
     let planned_state = image.map_or_else(|| after.clone(), value);
     let change =
-        Change::new(if before.is_null() { Action::Create } else { Action::Update }, "image", other)
+        Change::new(if before.is_null() { Action::Create } else { Action::Update }, "image", new_name)
             .field("id", value(&before), after);
-    let (base, tag) = split_image_name(other);
+    let (base, tag) = split_image_name(new_name);
     let call = Call::new(
         "POST",
         format!(
@@ -502,7 +502,7 @@ fn tag_as(
     host.perform_change(change, planned_state, |host| {
         let answer = host.docker_modify(engine, &call)?;
         answer
-            .map(|a| a.require(&format!("Error: failed to tag image {other}")))
+            .map(|a| a.require(&format!("Error: failed to tag image {new_name}")))
             .transpose()
             .map(|_| ())
     })
@@ -555,15 +555,15 @@ pub fn remove(
     engine: &Engine,
     host: &mut Host,
 ) -> Result<RemovedImage, ModuleError> {
-    let mut gone = RemovedImage {
+    let mut removed = RemovedImage {
         image: Value::map::<&str>([]),
         actions: Value::list([]),
         untagged: Vec::new(),
         deleted: Vec::new(),
     };
-    let Some(image) = find(name, engine, host)? else { return Ok(gone) };
-    gone.image = value(&image);
-    gone.actions = Value::list([Value::from(format!("Removed image {name}"))]);
+    let Some(image) = find(name, engine, host)? else { return Ok(removed) };
+    removed.image = value(&image);
+    removed.actions = Value::list([Value::from(format!("Removed image {name}"))]);
     let names = |key: &str| {
         image[key]
             .as_array()
@@ -591,7 +591,7 @@ pub fn remove(
     match answer {
         Some(answer) => {
             let response_json = answer.json();
-            let all = |key: &str| {
+            let reported = |key: &str| {
                 response_json
                     .as_array()
                     .into_iter()
@@ -599,15 +599,15 @@ pub fn remove(
                     .filter_map(|l| Some(l[key].as_str()?.to_string()))
                     .collect()
             };
-            (gone.untagged, gone.deleted) = (all("Untagged"), all("Deleted"));
+            (removed.untagged, removed.deleted) = (reported("Untagged"), reported("Deleted"));
         }
         None if force || names("RepoTags").len() <= 1 => {
-            gone.untagged = names("RepoTags");
-            gone.deleted = image["Id"].as_str().map(str::to_string).into_iter().collect();
+            removed.untagged = names("RepoTags");
+            removed.deleted = image["Id"].as_str().map(str::to_string).into_iter().collect();
         }
-        None => gone.untagged = vec![name.to_string()],
+        None => removed.untagged = vec![name.to_string()],
     }
-    Ok(gone)
+    Ok(removed)
 }
 
 /// Fails a plan, as Docker would fail the apply, if a container that the plan has not touched uses
@@ -643,21 +643,21 @@ fn require_unused(
 /// changed.
 pub(super) fn tag_all(
     name: &str,
-    others: &[String],
+    new_names: &[String],
     force: bool,
     engine: &Engine,
     host: &mut Host,
 ) -> Result<(Option<Json>, Vec<String>), ModuleError> {
     let image =
-        ensure_pulled(name, None, Policy::Never, engine, host).map_err(|halt| match halt {
+        ensure_pulled(name, None, Policy::Never, engine, host).map_err(|error| match error {
             ModuleError::Failed(_) => ModuleError::failed(format!("Cannot find image {name}")),
             unknown => unknown,
         })?;
     let mut tagged = Vec::new();
-    for other in others {
+    for new_name in new_names {
         let count = host.changes().len();
-        tag_as(name, image.as_ref(), other, force, engine, host)?;
-        tagged.extend((host.changes().len() > count).then(|| other.clone()));
+        tag_as(name, image.as_ref(), new_name, force, engine, host)?;
+        tagged.extend((host.changes().len() > count).then(|| new_name.clone()));
     }
     Ok((image, tagged))
 }

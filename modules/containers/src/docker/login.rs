@@ -57,12 +57,12 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
         .as_str()
         .or(config["credsStore"].as_str())
         .map(str::to_string);
-    let known = match &helper {
+    let existing_login = match &helper {
         Some(helper) => query_credential_helper(helper, registry, host)?,
         None => stored_login(&config, registry),
     };
     if args.state == State::Absent {
-        if known.is_some() {
+        if existing_login.is_some() {
             store_or_erase_login(None, registry, helper.as_deref(), &config, &file, host)?;
         }
         return Ok(Outcome::new().with("login_result", Value::map::<&str>([])));
@@ -73,7 +73,7 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
         ));
     };
     let login = (user.clone(), password.clone());
-    if known.as_ref() == Some(&login) && !args.reauthorize {
+    if existing_login.as_ref() == Some(&login) && !args.reauthorize {
         let result = Value::map([
             ("username", Value::str(user)),
             ("serveraddress", Value::str(registry)),
@@ -88,7 +88,7 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
     let result = answer
         .map(|a| a.require(&format!("Logging into {registry} for user {user} failed")))
         .transpose()?;
-    if known.as_ref() != Some(&login) {
+    if existing_login.as_ref() != Some(&login) {
         store_or_erase_login(Some(&login), registry, helper.as_deref(), &config, &file, host)?;
     }
     let outcome = Outcome::new();
@@ -144,14 +144,14 @@ fn store_or_erase_login(
         }
         _ => {}
     }
-    if let Some(folder) = file.parent() {
+    if let Some(directory) = file.parent() {
         let desired = Desired {
             entry: Some(Entry::Directory),
             mode: Some(Mode::Bits(0o700)),
             ..Desired::default()
         };
-        if host.files().stat_followed(folder)?.is_none() {
-            host.files().converge(folder, &desired)?;
+        if host.files().stat_followed(directory)?.is_none() {
+            host.files().converge(directory, &desired)?;
         }
     }
     let text = serde_json::to_string_pretty(&after).unwrap_or_default() + "\n";
@@ -167,7 +167,7 @@ pub(crate) fn config_file(host: &Host, given: Option<&str>) -> PathBuf {
     let path_from_env = || {
         host.variable("DOCKER_CONFIG")
             .filter(|v| !v.is_empty())
-            .map(|folder| Path::new(&folder).join("config.json"))
+            .map(|directory| Path::new(&directory).join("config.json"))
     };
     match given {
         Some(path) => host.expand_home(path),
@@ -184,9 +184,9 @@ pub(crate) fn stored_login(config: &Json, registry: &str) -> Option<(String, Str
             .trim_end_matches('/')
             .to_string()
     };
-    let all = config["auths"].as_object()?;
-    let found = all.get(registry).or_else(|| {
-        all.iter()
+    let auths = config["auths"].as_object()?;
+    let found = auths.get(registry).or_else(|| {
+        auths.iter()
             .find(|(name, _)| normalize_registry(name) == normalize_registry(registry))
             .map(|(_, entry)| entry)
     })?;

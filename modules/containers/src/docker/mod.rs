@@ -56,12 +56,12 @@ impl Connection {
                 !matches!(v.to_lowercase().as_str(), "" | "0" | "no" | "false" | "off")
             })
         };
-        let set = |name: &str| host.variable(name).filter(|v| !v.is_empty());
-        let address = self.docker_host.or_else(|| set("DOCKER_HOST"));
-        let is_named = address.is_some();
+        let non_empty_variable = |name: &str| host.variable(name).filter(|v| !v.is_empty());
+        let address = self.docker_host.or_else(|| non_empty_variable("DOCKER_HOST"));
+        let has_explicit_address = address.is_some();
         let address = address.unwrap_or_else(|| "unix:///var/run/docker.sock".into());
-        let folder = set("DOCKER_CERT_PATH").map(PathBuf::from);
-        let cert_file = |name: &str| folder.as_ref().map(|f| f.join(name));
+        let cert_dir = non_empty_variable("DOCKER_CERT_PATH").map(PathBuf::from);
+        let cert_file = |name: &str| cert_dir.as_ref().map(|f| f.join(name));
         let version = self
             .api_version
             .or_else(|| host.variable("DOCKER_API_VERSION"))
@@ -73,7 +73,7 @@ impl Connection {
             timeout: Duration::from_secs(timeout),
             tls: self.tls.unwrap_or_else(|| env_flag("DOCKER_TLS")),
             validate_certs: self.validate_certs.unwrap_or_else(|| env_flag("DOCKER_TLS_VERIFY")),
-            tls_hostname: self.tls_hostname.or_else(|| set("DOCKER_TLS_HOSTNAME")),
+            tls_hostname: self.tls_hostname.or_else(|| non_empty_variable("DOCKER_TLS_HOSTNAME")),
             ca_path: self.ca_path.or_else(|| cert_file("ca.pem")),
             client_certificate: self
                 .client_cert
@@ -82,7 +82,7 @@ impl Connection {
             address,
         };
         // An explicit address takes precedence over the context, as in the Docker CLI.
-        if is_named { Ok(engine) } else { host.engine_of_context(engine) }
+        if has_explicit_address { Ok(engine) } else { host.engine_of_context(engine) }
     }
 }
 
@@ -139,18 +139,18 @@ pub(crate) fn short_id(id: &str) -> &str {
 
 /// Parses a duration such as `1m30s` into nanoseconds.
 pub(crate) fn parse_duration_nanos(option: &str, text: &str) -> Result<i64, ModuleError> {
-    let wrong = || {
+    let invalid_duration = || {
         ModuleError::failed(format!(
             "Invalid time format in {option}: {text:?} is not a time such as 1m30s"
         ))
     };
     let (mut total, mut rest) = (0i64, text.trim());
     if rest.is_empty() {
-        return Err(wrong());
+        return Err(invalid_duration());
     }
     while !rest.is_empty() {
-        let end = rest.find(|c: char| !c.is_ascii_digit() && c != '.').ok_or_else(wrong)?;
-        let number: f64 = rest[..end].parse().map_err(|_| wrong())?;
+        let end = rest.find(|c: char| !c.is_ascii_digit() && c != '.').ok_or_else(invalid_duration)?;
+        let number: f64 = rest[..end].parse().map_err(|_| invalid_duration())?;
         let word = rest[end..]
             .find(|c: char| c.is_ascii_digit())
             .map_or(&rest[end..], |n| &rest[end..end + n]);
@@ -160,7 +160,7 @@ pub(crate) fn parse_duration_nanos(option: &str, text: &str) -> Result<i64, Modu
             "s" => 1e9,
             "m" => 60e9,
             "h" => 3600e9,
-            _ => return Err(wrong()),
+            _ => return Err(invalid_duration()),
         };
         total += (number * unit) as i64;
         rest = &rest[end + word.len()..];
@@ -217,13 +217,13 @@ pub(crate) fn value(json: &Json) -> Value {
 pub(crate) fn with_secret_fields(json: &Json, names: &[&str]) -> Value {
     match json {
         Json::Object(map) => Value::map(map.iter().map(|(key, inner)| {
-            let shown = with_secret_fields(inner, names);
+            let converted = with_secret_fields(inner, names);
             (
                 key,
                 if names.contains(&key.as_str()) && !inner.is_null() {
-                    shown.into_secret()
+                    converted.into_secret()
                 } else {
-                    shown
+                    converted
                 },
             )
         })),

@@ -92,17 +92,17 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
     let path = format!("/networks/{}", escaped(&args.name));
     host.declare("network", args.name.as_str(), args.state == State::Absent);
     let existing = match host.planned_state("network", &args.name) {
-        Some(known) => known.to_json(),
+        Some(planned_state) => planned_state.to_json(),
         None => host.docker_get(&engine, &path)?.unwrap_or_default(),
     };
-    let old = running_containers(&existing);
+    let old_members = running_containers(&existing);
     let matches_container = |(id, name): &(String, String), wanted: &str| {
         name == wanted || id == wanted || wanted.len() >= 12 && id.starts_with(wanted)
     };
     let disconnect_container =
         |host: &mut Host, container_ref: &str| disconnect(&args.name, container_ref, &engine, host);
     let remove = |host: &mut Host| {
-        for (_, name) in &old {
+        for (_, name) in &old_members {
             disconnect_container(host, name)?;
         }
         let answer = host.docker_modify(&engine, &Call::new("DELETE", path.as_str()))?;
@@ -129,16 +129,16 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
     let must_recreate = !existing.is_null() && (args.force || !differing.is_empty());
     let members = if must_recreate { members(&existing, &engine, host)? } else { Vec::new() };
     // Include stopped containers, which could no longer start after the network is recreated.
-    let old: Vec<(String, String)> = if must_recreate {
+    let old_members: Vec<(String, String)> = if must_recreate {
         members.iter().map(|m| (m.id.clone(), m.name.clone())).collect()
     } else {
-        old.clone()
+        old_members.clone()
     };
     if must_recreate {
         copy_omitted_settings(args, &mut body, &existing);
     }
     let remaining: Vec<&(String, String)> =
-        if must_recreate || existing.is_null() { Vec::new() } else { old.iter().collect() };
+        if must_recreate || existing.is_null() { Vec::new() } else { old_members.iter().collect() };
     let mut joining = Vec::new();
     for name in
         args.connected.iter().filter(|name| !remaining.iter().any(|m| matches_container(m, name)))
@@ -147,7 +147,7 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
             joining.push(name);
         } else {
             host.warn(format!(
-                "there is no container {name} that could join the network {}",
+                "cannot connect {name} to the network {}: the container does not exist",
                 args.name
             ));
         }
@@ -159,7 +159,7 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
             && (args.connected.is_empty() || args.appends)
             && !joining.iter().any(|name| matches_container(m, name))
     };
-    let rejoining: Vec<&String> = old.iter().filter(should_rejoin).map(|(_, name)| name).collect();
+    let rejoining: Vec<&String> = old_members.iter().filter(should_rejoin).map(|(_, name)| name).collect();
     joining.extend(rejoining);
     let leaving: Vec<&String> = remaining
         .iter()
@@ -198,7 +198,7 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
         change = change.field("recreated", false, true);
     }
     if !joining.is_empty() || !leaving.is_empty() {
-        let names: Vec<String> = old.iter().map(|(_, name)| name.clone()).collect();
+        let names: Vec<String> = old_members.iter().map(|(_, name)| name.clone()).collect();
         let mut after: Vec<String> = remaining
             .iter()
             .map(|(_, name)| name.clone())
@@ -250,7 +250,7 @@ fn running_containers(network: &Json) -> Vec<(String, String)> {
 /// Returns true if the container exists or the plan creates it.
 fn container_exists(name: &str, engine: &Engine, host: &mut Host) -> Result<bool, ModuleError> {
     match host.planned_state("container", name) {
-        Some(known) => Ok(known != Value::Null),
+        Some(planned_state) => Ok(planned_state != Value::Null),
         None => {
             Ok(host.docker_get(engine, &format!("/containers/{}/json", escaped(name)))?.is_some())
         }
@@ -319,8 +319,8 @@ fn to_ipam_pool(given: &Map) -> Result<Json, ModuleError> {
     if let Some(subnet) = out["Subnet"].as_str().filter(|subnet| !is_cidr(subnet)) {
         return Err(ModuleError::failed(format!("\"{subnet}\" is not a valid CIDR")));
     }
-    if let Some(others) = suboption(given, "aux_addresses").and_then(Value::as_map) {
-        out["AuxiliaryAddresses"] = to_string_map(others);
+    if let Some(aux_addresses) = suboption(given, "aux_addresses").and_then(Value::as_map) {
+        out["AuxiliaryAddresses"] = to_string_map(aux_addresses);
     }
     Ok(out)
 }
@@ -341,9 +341,9 @@ fn is_cidr(text: &str) -> bool {
 fn differing_options(args: &Args, body: &Json, existing: &Json) -> Vec<(&'static str, Json, Json)> {
     let mut out = Vec::new();
     let mut compare_option = |option, path: &str, shape| {
-        let (wanted, is) = (json_at(body, path), json_at(existing, path));
-        if !wanted.is_null() && !satisfies(shape, shape_strictness(shape), wanted, is) {
-            out.push((option, is.clone(), wanted.clone()));
+        let (wanted, actual) = (json_at(body, path), json_at(existing, path));
+        if !wanted.is_null() && !satisfies(shape, shape_strictness(shape), wanted, actual) {
+            out.push((option, actual.clone(), wanted.clone()));
         }
     };
     // A `config_from` network takes its settings from the other network, and a `config_only`
@@ -371,8 +371,8 @@ fn shape_strictness(shape: Shape) -> Strictness {
     shape.default_strictness()
 }
 
-/// Predicts the network's inspection data after this task, for later tasks of a plan. `must_recreate` is
-/// true if it is recreated.
+/// Predicts the network's inspection data after this task, for later tasks of a plan.
+/// `must_recreate` is true if it is recreated.
 fn predict_inspection(
     body: &Json,
     existing: &Json,

@@ -168,7 +168,7 @@ fn remove(
         if let Some(why) = conflict_message {
             // The object has come into use since it was listed.
             host.discard_last_change();
-            host.warn(format!("the {kind} {} stays: {why}", object.name));
+            host.warn(format!("the {kind} {} was not removed: {why}", object.name));
             continue;
         }
         removed.size += object.size.unwrap_or(0);

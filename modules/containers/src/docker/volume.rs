@@ -44,7 +44,7 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
     let name = args.volume_name.as_str();
     let path = format!("/volumes/{}", escaped(name));
     let existing = match host.planned_state("volume", name) {
-        Some(known) => known.to_json(),
+        Some(planned_state) => planned_state.to_json(),
         None => host.docker_get(&engine, &path)?.unwrap_or_default(),
     };
     let remove = |host: &mut Host| {
@@ -175,12 +175,12 @@ fn differing_options(body: &Json, existing: &Json) -> Vec<(&'static str, Json, J
         ("driver_options", "DriverOpts", "Options", Shape::Dict),
         ("labels", "Labels", "Labels", Shape::Dict),
     ];
-    let all = compared_options.into_iter().filter(|(_, key, other, shape)| {
+    let differing = compared_options.into_iter().filter(|(_, key, inspection_key, shape)| {
         let strictness =
             if *shape == Shape::Value { Strictness::Strict } else { Strictness::AllowMorePresent };
-        !body[*key].is_null() && !satisfies(*shape, strictness, &body[*key], &existing[*other])
+        !body[*key].is_null() && !satisfies(*shape, strictness, &body[*key], &existing[*inspection_key])
     });
-    all.map(|(option, key, other, _)| (option, existing[other].clone(), body[key].clone()))
+    differing.map(|(option, key, inspection_key, _)| (option, existing[inspection_key].clone(), body[key].clone()))
         .collect()
 }
 

@@ -237,12 +237,12 @@ fn installed_state(args: &Args, host: &mut Host, helm: &Helm) -> Result<Value, M
     };
     Ok(Value::map([
         ("chart", text("chart")),
-        ("values", values_or_none(values)),
+        ("values", values_or_empty(values)),
         ("status", text("status")),
     ]))
 }
 
-fn values_or_none(values: Value) -> Value {
+fn values_or_empty(values: Value) -> Value {
     if matches!(values, Value::Null) { Map::default().into() } else { values }
 }
 
@@ -255,7 +255,7 @@ fn status(args: &Args, host: &mut Host, helm: &Helm) -> Result<Value, ModuleErro
     status.insert(Value::str("appversion"), version);
     let values =
         helm.query_json(host, &["get", "values", &args.release_name, "--output", "json"])?;
-    status.insert(Value::str("values"), secret_if_given_secret(args, values_or_none(values)));
+    status.insert(Value::str("values"), secret_if_given_secret(args, values_or_empty(values)));
     Ok(status.into())
 }
 
@@ -306,9 +306,9 @@ fn desired_state(
         metadata["name"].as_str().unwrap_or_default(),
         metadata["version"].as_str().unwrap_or_default()
     );
-    let mut values = values_or_none(Value::from_json(&json["config"]));
+    let mut values = values_or_empty(Value::from_json(&json["config"]));
     if !args.reset_values && (args.reuse_values == Some(true) || args.reset_then_reuse_values) {
-        values = merged(before.get("values").cloned().unwrap_or_default(), values);
+        values = merge_values(before.get("values").cloned().unwrap_or_default(), values);
     }
     Ok(Value::map([
         ("chart", Value::from(label)),
@@ -318,14 +318,14 @@ fn desired_state(
 }
 
 /// Merges `overrides` recursively into `base`, as Helm merges values.
-fn merged(base: Value, overrides: Value) -> Value {
+fn merge_values(base: Value, overrides: Value) -> Value {
     let (Some(base_map), Some(override_map)) = (base.as_map(), overrides.as_map()) else {
         return overrides;
     };
     let mut all = base_map.clone();
     for (key, value) in override_map {
         let known = all.get(key).cloned().unwrap_or_default();
-        all.insert(key.clone(), merged(known, value.clone()));
+        all.insert(key.clone(), merge_values(known, value.clone()));
     }
     all.into()
 }
@@ -379,7 +379,7 @@ fn install(args: &Args, helm: &Helm, before: &Value) -> Command {
     words.push(args.release_name.clone());
     words.extend(chart_arguments(args));
     let reuse = !args.reset_values && args.reuse_values == Some(true);
-    for (on, name) in [
+    for (enabled, name) in [
         (args.create_namespace, "--create-namespace"),
         (args.replace, "--replace"),
         (args.wait, "--wait"),
@@ -394,7 +394,7 @@ fn install(args: &Args, helm: &Helm, before: &Value) -> Command {
             "--reset-then-reuse-values",
         ),
     ] {
-        words.extend(on.then(|| name.to_string()));
+        words.extend(enabled.then(|| name.to_string()));
     }
     let time = args.wait_timeout.as_ref().or(args.timeout.as_ref()).cloned();
     let history = args.history_max.filter(|_| !is_new).map(|count| count.to_string());
@@ -566,7 +566,7 @@ esac
     #[test]
     fn values_are_merged_map_by_map() {
         let value = |json: serde_json::Value| Value::from_json(&json);
-        let all = merged(
+        let all = merge_values(
             value(json!({"a": {"b": 1, "c": 2}, "d": [1]})),
             value(json!({"a": {"b": 3}, "d": [2]})),
         );

@@ -129,7 +129,8 @@ impl Api {
         self.deleted_definitions.borrow_mut().push(definition.clone());
     }
 
-    /// Returns true if `mark_definition_deleted` recorded the deletion of this kind's CustomResourceDefinition.
+    /// Returns true if `mark_definition_deleted` recorded the deletion of this kind's
+    /// CustomResourceDefinition.
     pub(super) fn is_definition_deleted(&self, api_version: &str, kind: &str) -> bool {
         self.deleted_definitions
             .borrow()
@@ -446,21 +447,21 @@ fn report_warnings(answer: &Response, host: &mut Host) {
     for (_, value) in answer.headers.iter().filter(|(name, _)| name == "warning") {
         let mut rest = value.as_str();
         while let Some((_, quoted)) = rest.split_once('"') {
-            let (mut words, mut escapes, mut length) = (String::new(), false, quoted.len());
-            for (at, letter) in quoted.char_indices() {
-                match letter {
-                    '\\' if !escapes => escapes = true,
-                    '"' if !escapes => {
+            let (mut message, mut is_escaped, mut length) = (String::new(), false, quoted.len());
+            for (at, character) in quoted.char_indices() {
+                match character {
+                    '\\' if !is_escaped => is_escaped = true,
+                    '"' if !is_escaped => {
                         length = at + 1;
                         break;
                     }
-                    letter => {
-                        words.push(letter);
-                        escapes = false;
+                    character => {
+                        message.push(character);
+                        is_escaped = false;
                     }
                 }
             }
-            host.warn(format!("the API server warns: {words}"));
+            host.warn(format!("the API server warns: {message}"));
             rest = &quoted[length..];
         }
     }
@@ -507,8 +508,8 @@ fn path(object: &Object) -> String {
     format!("{}/{}", collection_path(&object.kind, &object.namespace), escaped(&object.name))
 }
 
-/// Returns the response's JSON, or fails with the server's message after `error_context` if the status is
-/// 300 or above.
+/// Returns the response's JSON, or fails with the server's message after `error_context` if the
+/// status is 300 or above.
 fn require(answer: Response, error_context: &str) -> Result<Json, ModuleError> {
     check_response(answer, error_context).map_err(ModuleError::from)
 }
@@ -521,11 +522,11 @@ fn check_response(answer: Response, error_context: &str) -> Result<Json, Failure
     if status < 300 {
         return Ok(json);
     }
-    let words = json["message"]
+    let message = json["message"]
         .as_str()
         .map_or_else(|| String::from_utf8_lossy(&answer.body).trim().to_string(), str::to_string);
     let reason = json["reason"].as_str().unwrap_or(&answer.reason).to_string();
-    let failure = Failure::new(format!("{error_context}: {status} {words}"))
+    let failure = Failure::new(format!("{error_context}: {status} {message}"))
         .with("status", i64::from(status))
         .with("reason", reason);
     Err(match status {

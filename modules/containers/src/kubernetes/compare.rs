@@ -64,11 +64,11 @@ fn hide(object: &mut Json, path: &str) {
         None => path.split_at(path.find(['.', '[']).unwrap_or(path.len())),
     };
     match object {
-        Json::Object(displayed_fields) if rest.is_empty() => {
-            drop(displayed_fields.shift_remove(first))
+        Json::Object(fields) if rest.is_empty() => {
+            drop(fields.shift_remove(first))
         }
-        Json::Object(displayed_fields) => {
-            displayed_fields.get_mut(first).into_iter().for_each(|part| hide(part, rest))
+        Json::Object(fields) => {
+            fields.get_mut(first).into_iter().for_each(|part| hide(part, rest))
         }
         Json::Array(items) => {
             let Some(index) = first.parse().ok().filter(|index| *index < items.len()) else {
@@ -159,15 +159,15 @@ fn collect_differences<'a>(
     }
 }
 
-/// Merges `declared` recursively into `known`, to predict an object that is declared again before
+/// Merges `declared` recursively into `planned`, to predict an object that is declared again before
 /// it exists.
-pub(crate) fn merged(known: &Json, declared: &Json) -> Json {
-    let (Json::Object(known), Json::Object(declared)) = (known, declared) else {
+pub(crate) fn merged(planned: &Json, declared: &Json) -> Json {
+    let (Json::Object(planned), Json::Object(declared)) = (planned, declared) else {
         return declared.clone();
     };
-    let mut out = known.clone();
+    let mut out = planned.clone();
     for (name, part) in declared {
-        let part = known.get(name).map_or_else(|| part.clone(), |known| merged(known, part));
+        let part = planned.get(name).map_or_else(|| part.clone(), |planned| merged(planned, part));
         out.insert(name.clone(), part);
     }
     Json::Object(out)
@@ -209,9 +209,9 @@ pub(crate) fn is_object_ready(object: &Json, condition: Option<&Condition>) -> b
                     .all(|n| number(&status[*n]) == wanted)
         }
         "StatefulSet" => {
-            let partitioned = object["spec"]["updateStrategy"]["type"] == "OnDelete"
+            let is_updated = object["spec"]["updateStrategy"]["type"] == "OnDelete"
                 || number(&status["updatedReplicas"]) == wanted;
-            is_generation_observed && number(&status["readyReplicas"]) == wanted && partitioned
+            is_generation_observed && number(&status["readyReplicas"]) == wanted && is_updated
         }
         "DaemonSet" => {
             let wanted = status["desiredNumberScheduled"].as_i64();

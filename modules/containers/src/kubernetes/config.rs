@@ -141,7 +141,7 @@ impl ConnectionArgs<'_> {
                 variable("CERT_FILE", host).map(PathBuf::from),
             );
         }
-        for (lacks_counterpart, what, other) in [
+        for (lacks_counterpart, argument, counterpart) in [
             (text(self.password).is_some() && login.password.is_none(), "password", "username"),
             (
                 path(self.client_key).is_some() && login.certificate.is_none(),
@@ -150,7 +150,7 @@ impl ConnectionArgs<'_> {
             ),
         ] {
             if lacks_counterpart {
-                return Err(ModuleError::failed(format!("k8s: `{what}` needs `{other}`")));
+                return Err(ModuleError::failed(format!("k8s: `{argument}` needs `{counterpart}`")));
             }
         }
         Ok(Some(login).filter(|login| !login.is_empty()))
@@ -224,15 +224,15 @@ impl ConnectionArgs<'_> {
             );
             any_exists = true;
         }
-        let all =
+        let path_list =
             paths.iter().map(|path| path.display().to_string()).collect::<Vec<_>>().join(", ");
         if !any_exists {
-            let missing = || Failure::new(format!("there is no kubeconfig at {all}"));
+            let missing = || Failure::new(format!("there is no kubeconfig at {path_list}"));
             return if is_explicit { Err(host.defer_failure(missing())) } else { Ok(None) };
         }
         config.context(name).map(Some).map_err(|error| match error {
             ModuleError::Failed(mut failure) => {
-                failure.message = format!("{all}: {}", failure.message);
+                failure.message = format!("{path_list}: {}", failure.message);
                 ModuleError::Failed(failure)
             }
             unknown => unknown,

@@ -58,7 +58,7 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
     let Some(kind) = api.kind(&args.api_version, &args.kind, host)? else {
         if planned::kind(&args.api_version, &args.kind, &api, host).is_some() {
             return Err(ModuleError::Unknown(format!(
-                "{}, a kind that this plan makes",
+                "{}, a kind that this plan creates",
                 args.kind
             )));
         }
@@ -93,8 +93,8 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
     Ok(Outcome::new().with("resources", Value::list(resources)).with("api_found", true))
 }
 
-/// Polls `fetch_objects` until it finds at least one object and all are ready, and returns them. Fails after
-/// `wait_timeout`.
+/// Polls `fetch_objects` until it finds at least one object and all are ready, and returns them.
+/// Fails after `wait_timeout`.
 fn wait_until_ready(
     args: &Args,
     host: &mut Host,

@@ -155,7 +155,7 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
         let why = if args.prune {
             "k8s: `prune` needs `label_selectors`, to select the objects that it may delete"
         } else {
-            "k8s: `label_selectors` are for `prune`"
+            "k8s: `label_selectors` can only be used with `prune` or `delete_all`"
         };
         return Err(Failure::new(why)
             .hint("e.g. `prune: true` with `label_selectors: [app=shop]`")
@@ -360,15 +360,15 @@ fn converge_object(
     host: &mut Host,
 ) -> Result<Value, ModuleError> {
     let (kind, title) = (object.kind.kind.as_str(), object.title());
-    let known = planned::lookup(object, api, host);
+    let planned_object = planned::lookup(object, api, host);
     let namespace_plan = namespace_change(object, api, host);
     let should_fetch =
-        known.is_none() && namespace_plan == NamespaceChange::Unchanged && !object.kind.is_planned;
+        planned_object.is_none() && namespace_plan == NamespaceChange::Unchanged && !object.kind.is_planned;
     let mut live_object =
         if should_fetch { api.object(object, host)?.unwrap_or_default() } else { Json::Null };
     let mut current = live_object.clone();
-    if let Some(known) = &known {
-        (live_object, current) = (known.live_object.clone(), known.planned_state.clone());
+    if let Some(planned_object) = &planned_object {
+        (live_object, current) = (planned_object.live_object.clone(), planned_object.planned_state.clone());
     }
     if args.state == State::Absent {
         // Declare it absent even if it is deleted along with its namespace.
@@ -386,10 +386,10 @@ fn converge_object(
         host.declare(kind, title.clone(), false);
     }
     // An existing object that will be deleted first would distort the dry run of its replacement.
-    let mut awaits_deletion = known.is_some() && !live_object.is_null() && current.is_null();
+    let mut awaits_deletion = planned_object.is_some() && !live_object.is_null() && current.is_null();
     if is_being_deleted(&current) {
         host.warn(format!("{kind} {title} is being removed: it will be recreated afterwards"));
-        if !wait(args, host, "whether it is gone", |host| {
+        if !wait(args, host, "whether the object has been deleted", |host| {
             Ok(api.object(object, host)?.is_none().then_some(()))
         })? {
             return Err(deletion_timeout_error(args, object));
@@ -457,7 +457,7 @@ fn converge_object(
     // Do not wait for an object that exists only in the plan.
     if args.wait && planned::lookup(object, api, host).is_none() {
         let condition = condition(args)?;
-        let found = wait(args, host, &format!("whether {kind} {title} is ready"), |host| {
+        let is_ready = wait(args, host, &format!("whether {kind} {title} is ready"), |host| {
             if is_object_ready(&latest, condition.as_ref()) && !latest["metadata"]["uid"].is_null()
             {
                 return Ok(Some(()));
@@ -465,7 +465,7 @@ fn converge_object(
             latest = api.object(object, host)?.unwrap_or_default();
             Ok((!latest.is_null() && is_object_ready(&latest, condition.as_ref())).then_some(()))
         })?;
-        if !found {
+        if !is_ready {
             let why = api
                 .not_ready_reason(object, &latest, host)
                 .map(|why| format!(". {why}"))
@@ -484,21 +484,21 @@ fn converge_object(
 
 /// Removes from a Service's dry-run result the node ports that the server picked for it, as the
 /// real apply picks others.
-fn without_allocated(mut tried: Json, live_object: &Json, body: &Json) -> Json {
+fn without_allocated(mut dry_run_result: Json, live_object: &Json, body: &Json) -> Json {
     let is_server_allocated =
         |pointer: &str| live_object.pointer(pointer).is_none() && body.pointer(pointer).is_none();
-    if tried["kind"] == "Service" {
-        let count = tried["spec"]["ports"].as_array().map_or(0, Vec::len);
+    if dry_run_result["kind"] == "Service" {
+        let count = dry_run_result["spec"]["ports"].as_array().map_or(0, Vec::len);
         let ports = (0..count).map(|index| (format!("/spec/ports/{index}"), "nodePort"));
         for (part, field) in ports.chain([("/spec".to_string(), "healthCheckNodePort")]) {
             if is_server_allocated(&format!("{part}/{field}"))
-                && let Some(part) = tried.pointer_mut(&part).and_then(Json::as_object_mut)
+                && let Some(part) = dry_run_result.pointer_mut(&part).and_then(Json::as_object_mut)
             {
                 part.shift_remove(field);
             }
         }
     }
-    tried
+    dry_run_result
 }
 
 /// Waits until the server serves the kinds of a new CustomResourceDefinition, which takes a moment.
@@ -521,7 +521,7 @@ fn await_kinds(definition: &Json, api: &Api, host: &mut Host) -> Result<(), Modu
             spec["group"].as_str().unwrap_or_default(),
             version["name"].as_str().unwrap_or_default()
         );
-        let served = host.wait_until(polling, "whether the kind is there", |host| {
+        let served = host.wait_until(polling, "whether the kind is available", |host| {
             Ok(api.serves(&version, name, host)?.then_some(()))
         });
         // Ignore a timeout: an object of this kind will report its own error. A plan does not wait.
@@ -533,7 +533,7 @@ fn await_kinds(definition: &Json, api: &Api, host: &mut Host) -> Result<(), Modu
 }
 
 /// Builds the query string of a write: `fieldManager`, and `force` if conflicts are to be
-/// overridden.
+/// overridden. The default manager is derived from the task's identifier, `host.declarer`.
 fn query(args: &Args, live_object: &Json, body: &Json, host: &Host) -> String {
     let given = |name: &str| args.server_side_apply.as_ref().and_then(|given| given.get(name));
     let manager = given("field_manager")

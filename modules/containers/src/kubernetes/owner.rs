@@ -13,12 +13,13 @@ pub(super) fn is_task_manager(manager: &str) -> bool {
     manager == MANAGER || manager.strip_prefix(MANAGER).is_some_and(|rest| rest.starts_with('-'))
 }
 
-/// Returns the field manager under which a task applies `body` to the existing object `live_object`:
-/// `engine-DECLARER`. A renamed or moved task adopts an existing manager if it declares most of
-/// that manager's fields; otherwise the fields that it drops would never be removed.
-pub(super) fn manager(declarer: &str, live_object: &Json, body: &Json) -> String {
+/// Returns the field manager under which a task applies `body` to the existing object
+/// `live_object`: `engine-TASK_ID`. A renamed or moved task adopts an existing manager if it
+/// declares most of that manager's fields; otherwise the fields that it drops would never be
+/// removed.
+pub(super) fn manager(task_id: &str, live_object: &Json, body: &Json) -> String {
     let task_manager =
-        if declarer.is_empty() { MANAGER.to_string() } else { format!("{MANAGER}-{declarer}") };
+        if task_id.is_empty() { MANAGER.to_string() } else { format!("{MANAGER}-{task_id}") };
     let all = live_object["metadata"]["managedFields"].as_array().into_iter().flatten();
     let tasks: Vec<(&str, &Json)> = all
         .filter(|entry| entry["operation"] == "Apply")
@@ -56,28 +57,28 @@ fn count_declared_fields(fields: &Json, body: &Json) -> (usize, usize) {
 /// Returns how many leaves of a `fieldsV1` tree exist in `declared`, and how many leaves there are
 /// in all.
 fn count_declared_leaves(fields: &Map<String, Json>, declared: Option<&Json>) -> (usize, usize) {
-    let (mut declared_count, mut all) = (0, 0);
+    let (mut declared_count, mut total_count) = (0, 0);
     for (step, children) in fields.iter().filter(|(step, _)| *step != ".") {
         let part = declared.and_then(|declared| follow_field_step(declared, step));
-        let (child_declared, total) =
+        let (child_declared, child_total) =
             match children.as_object().filter(|children| children.keys().any(|step| step != ".")) {
                 Some(children) => count_declared_leaves(children, part),
                 None => (usize::from(part.is_some()), 1),
             };
-        (declared_count, all) = (declared_count + child_declared, all + total);
+        (declared_count, total_count) = (declared_count + child_declared, total_count + child_total);
     }
-    (declared_count, all)
+    (declared_count, total_count)
 }
 
 /// Follows one `fieldsV1` path step into a value: `f:NAME` is a field, `k:KEYS` the list item with
 /// these keys, `v:VALUE` the list item equal to it.
 fn follow_field_step<'a>(value: &'a Json, step: &str) -> Option<&'a Json> {
     let (kind, rest) = step.split_once(':')?;
-    let known = || serde_json::from_str::<Json>(rest).ok();
+    let parse_rest = || serde_json::from_str::<Json>(rest).ok();
     match kind {
         "f" => value.get(rest),
         "k" => {
-            let keys = known()?;
+            let keys = parse_rest()?;
             // A key that the definition omits has its default value, so treat it as matching.
             let matches_keys = |item: &&Json| {
                 keys.as_object().is_some_and(|keys| {
@@ -87,7 +88,7 @@ fn follow_field_step<'a>(value: &'a Json, step: &str) -> Option<&'a Json> {
             value.as_array()?.iter().find(matches_keys)
         }
         "v" => {
-            let wanted = known()?;
+            let wanted = parse_rest()?;
             value.as_array()?.iter().find(|item| **item == wanted)
         }
         _ => None,

@@ -30,16 +30,16 @@ fn overlay_key(kind: &Kind, api: &Api) -> String {
     format!("{}/{} of {}", kind.api_version, kind.kind, api.url())
 }
 
-/// Converts what `keep` stored back into the object's live and planned state.
-fn read(known: &Value) -> PlannedObject {
-    let known = known.revealed().to_json();
-    PlannedObject { live_object: known["there"].clone(), planned_state: known["now"].clone() }
+/// Converts what `record` stored back into the object's live and planned state.
+fn read(stored: &Value) -> PlannedObject {
+    let stored = stored.revealed().to_json();
+    PlannedObject { live_object: stored["there"].clone(), planned_state: stored["now"].clone() }
 }
 
 /// Returns an object's live and planned state if earlier tasks of this plan change it, otherwise
 /// `None`.
 pub(super) fn lookup(object: &Object, api: &Api, host: &mut Host) -> Option<PlannedObject> {
-    host.planned_state(&overlay_key(&object.kind, api), &object.title()).map(|known| read(&known))
+    host.planned_state(&overlay_key(&object.kind, api), &object.title()).map(|stored| read(&stored))
 }
 
 /// Stores an object's live and planned states for later tasks of the plan.
@@ -50,9 +50,9 @@ pub(super) fn record(
     live_object: &Json,
     planned_state: &Json,
 ) {
-    let known =
+    let stored =
         Value::from_json(&json!({"there": live_object, "now": planned_state})).into_secret();
-    host.set_planned_state(&overlay_key(&object.kind, api), &object.title(), known);
+    host.set_planned_state(&overlay_key(&object.kind, api), &object.title(), stored);
 }
 
 /// Returns whether this plan creates the object's namespace, deletes it, or leaves it alone.
@@ -61,8 +61,8 @@ pub(super) fn namespace_change(object: &Object, api: &Api, host: &mut Host) -> N
         return NamespaceChange::Unchanged;
     }
     match lookup(&Object::namespace(&object.namespace), api, host) {
-        Some(known) if known.planned_state.is_null() => NamespaceChange::Deleted,
-        Some(known) if known.live_object.is_null() => NamespaceChange::Created,
+        Some(stored) if stored.planned_state.is_null() => NamespaceChange::Deleted,
+        Some(stored) if stored.live_object.is_null() => NamespaceChange::Created,
         _ => NamespaceChange::Unchanged,
     }
 }
@@ -100,7 +100,7 @@ pub(super) fn changes_any(
 pub(super) fn kind(api_version: &str, name: &str, api: &Api, host: &mut Host) -> Option<Kind> {
     let definitions = overlay_key(&Kind::definition(), api);
     let mut all =
-        host.overlay().states_of(&definitions).map(|(_, known)| read(known).planned_state);
+        host.overlay().states_of(&definitions).map(|(_, stored)| read(stored).planned_state);
     let definition = all.find(|definition| is_defined(definition, api_version, name))?;
     let (spec, names) = (&definition["spec"], &definition["spec"]["names"]);
     Some(Kind::planned(
@@ -114,15 +114,15 @@ pub(super) fn kind(api_version: &str, name: &str, api: &Api, host: &mut Host) ->
 /// Returns true if this plan or this task deletes the kind's CustomResourceDefinition.
 pub(super) fn is_kind_deleted(api_version: &str, name: &str, api: &Api, host: &mut Host) -> bool {
     let definitions = overlay_key(&Kind::definition(), api);
-    let is_removed = |known: PlannedObject| {
-        known.planned_state.is_null() && is_defined(&known.live_object, api_version, name)
+    let is_removed = |stored: PlannedObject| {
+        stored.planned_state.is_null() && is_defined(&stored.live_object, api_version, name)
     };
     api.is_definition_deleted(api_version, name)
-        || host.overlay().states_of(&definitions).any(|(_, known)| is_removed(read(known)))
+        || host.overlay().states_of(&definitions).any(|(_, stored)| is_removed(read(stored)))
 }
 
-/// Predicts an object by a three-way merge: applies what the dry run changed from the live `live_object`
-/// to `dry_run_result` onto `planned_state`, its state after earlier tasks of the plan.
+/// Predicts an object by a three-way merge: applies what the dry run changed from `live_object` to
+/// `dry_run_result` onto `planned_state`, its state after earlier tasks of the plan.
 pub(super) fn three_way_merge(
     live_object: &Json,
     dry_run_result: &Json,

@@ -12,10 +12,10 @@ pub fn marked(mut args: Map) -> Map {
     for (name, value) in &mut args {
         match name.as_str() {
             Some("resource_definition" | "definition" | "inline") => {
-                *value = definition(value, kind.as_deref())
+                *value = mark_definition(value, kind.as_deref())
             }
             Some("kubeconfig" | "kubeconfig_path") if value.as_map().is_some() => {
-                *value = login(value)
+                *value = mark_credentials(value)
             }
             _ => {}
         }
@@ -25,18 +25,18 @@ pub fn marked(mut args: Map) -> Map {
 
 /// Marks `data` and `stringData` of the Secrets in one or several definitions as secret. `kind`
 /// applies to a definition that names none.
-fn definition(given: &Value, kind: Option<&str>) -> Value {
+fn mark_definition(given: &Value, kind: Option<&str>) -> Value {
     match given {
         Value::Str(text) if text.contains("Secret") => match yaml(text) {
             Ok(all) => {
                 let all =
-                    Value::list(all.iter().map(|item| definition(&Value::from_json(item), kind)));
+                    Value::list(all.iter().map(|item| mark_definition(&Value::from_json(item), kind)));
                 // Keep YAML that contains no Secret unchanged.
                 if all.has_secret() { all } else { given.clone() }
             }
             Err(_) => given.clone().into_secret(),
         },
-        Value::List(all) => Value::list(all.iter().map(|item| definition(item, kind))),
+        Value::List(all) => Value::list(all.iter().map(|item| mark_definition(item, kind))),
         Value::Map(fields) => {
             let object_kind =
                 fields.get("kind").and_then(|kind| kind.as_str()).or(kind).unwrap_or_default();
@@ -49,7 +49,7 @@ fn definition(given: &Value, kind: Option<&str>) -> Value {
                         value.clone().into_secret()
                     }
                     Some("items") if object_kind.ends_with("List") => {
-                        definition(value, object_kind.strip_suffix("List"))
+                        mark_definition(value, object_kind.strip_suffix("List"))
                     }
                     _ => value.clone(),
                 };
@@ -62,17 +62,17 @@ fn definition(given: &Value, kind: Option<&str>) -> Value {
 }
 
 /// Marks the tokens, passwords and client keys in a kubeconfig as secret.
-fn login(config: &Value) -> Value {
+fn mark_credentials(config: &Value) -> Value {
     match config {
-        Value::List(all) => Value::list(all.iter().map(login)),
+        Value::List(all) => Value::list(all.iter().map(mark_credentials)),
         Value::Map(fields) => {
-            let is_login = |name: &Value| {
+            let is_credential = |name: &Value| {
                 matches!(name.as_str(), Some("token" | "password" | "client-key-data"))
             };
             let mark = |(name, value): (&Value, &Value)| {
                 (
                     name.clone(),
-                    if is_login(name) { value.clone().into_secret() } else { login(value) },
+                    if is_credential(name) { value.clone().into_secret() } else { mark_credentials(value) },
                 )
             };
             fields.iter().map(mark).collect::<Map>().into()

@@ -102,7 +102,7 @@ fn missing_name_error<'a>() -> Result<&'a str, ModuleError> {
 
 fn read(xml: &str) -> Result<Tree, ModuleError> {
     Tree::parse(xml, ParseOptions { no_blanks: true, ..ParseOptions::default() })
-        .map_err(|why| ModuleError::failed(format!("the XML: {why}")))
+        .map_err(|why| ModuleError::failed(format!("cannot parse the XML: {why}")))
 }
 
 /// Returns the machine's name from its XML definition.
@@ -431,9 +431,9 @@ fn define(object_kind: &ObjectKind<'_>, host: &mut Host, args: &Args) -> Result<
         .collect())
 }
 
-/// Returns true if the element `at` of `existing` has, recursively, all attributes, text and children
-/// of the element `id` of `wanted`. Memory sizes are compared in bytes.
-fn xml_contains(existing: &Tree, at: Id, wanted: &Tree, id: Id) -> bool {
+/// Returns true if the element `existing_id` of `existing` has, recursively, all attributes, text
+/// and children of the element `id` of `wanted`. Memory sizes are compared in bytes.
+fn xml_contains(existing: &Tree, existing_id: Id, wanted: &Tree, id: Id) -> bool {
     let bytes = |tree: &Tree, id: Id| {
         let unit = match super::attribute(tree, id, "unit").unwrap_or("KiB") {
             "b" | "bytes" => 1,
@@ -451,27 +451,27 @@ fn xml_contains(existing: &Tree, at: Id, wanted: &Tree, id: Id) -> bool {
         matches!(name(wanted, id).as_deref(), Some("memory" | "currentMemory" | "maxMemory"))
     };
     if is_size(id) {
-        return bytes(existing, at) == bytes(wanted, id);
+        return bytes(existing, existing_id) == bytes(wanted, id);
     }
     let same =
-        |(key, value): &(Name, String)| super::attribute(existing, at, &key.local) == Some(value);
-    let inner: Vec<Id> = wanted.nodes[id]
+        |(key, value): &(Name, String)| super::attribute(existing, existing_id, &key.local) == Some(value);
+    let wanted_children: Vec<Id> = wanted.nodes[id]
         .children
         .iter()
         .copied()
         .filter(|child| wanted.name(*child).is_some())
         .collect();
     if !wanted.attributes(id).iter().all(same)
-        || inner.is_empty() && existing.string(at).trim() != wanted.string(id).trim()
+        || wanted_children.is_empty() && existing.string(existing_id).trim() != wanted.string(id).trim()
     {
         return false;
     }
-    inner.into_iter().all(|child| {
+    wanted_children.into_iter().all(|child| {
         let is_match = |other: &Id| {
             name(existing, *other) == name(wanted, child)
                 && xml_contains(existing, *other, wanted, child)
         };
-        existing.nodes[at].children.iter().any(is_match)
+        existing.nodes[existing_id].children.iter().any(is_match)
     })
 }
 

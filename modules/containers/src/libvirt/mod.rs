@@ -153,7 +153,7 @@ impl ObjectKind<'_> {
             && host.planned_state(self.kind, &format!("{name} definition")).is_some()
         {
             return Err(ModuleError::Unknown(format!(
-                "the {} {name}, to be defined first",
+                "the {} {name}, which this plan has yet to define",
                 self.noun
             )));
         }
@@ -177,7 +177,7 @@ impl ObjectKind<'_> {
             )));
         };
         let tree = Tree::parse(xml, ParseOptions::default())
-            .map_err(|why| ModuleError::failed(format!("the XML of {name}: {why}")))?;
+            .map_err(|why| ModuleError::failed(format!("cannot parse the XML of {name}: {why}")))?;
         let xml_name =
             elements(&tree, "name").first().map(|id| tree.string(*id).trim().to_string());
         if xml_name.as_deref().is_some_and(|xml_name| xml_name != name) {
@@ -231,19 +231,19 @@ impl ObjectKind<'_> {
             .map(drop)
     }
 
-    /// Stops and undefines the object. The command `before` runs between those two steps.
+    /// Stops and undefines the object. The command `cleanup` runs between those two steps.
     pub(crate) fn undefine(
         &self,
         host: &mut Host,
         name: &str,
-        before: Option<Command>,
+        cleanup: Option<Command>,
     ) -> Result<(), ModuleError> {
         if !self.is_defined(host, name)? {
             return Ok(());
         }
         self.set_active(host, name, false)?;
         let observe = |host: &mut Host| self.definition(host, name);
-        let steps = before.into_iter().chain([self.command("undefine", [name])]).collect();
+        let steps = cleanup.into_iter().chain([self.command("undefine", [name])]).collect();
         host.converge_setting(self.setting(name, "definition"), &Value::Null, observe, |_| steps)
             .map(drop)
     }

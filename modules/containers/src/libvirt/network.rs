@@ -155,13 +155,13 @@ fn modify(
     let text = object_kind.xml(host, name)?;
     let read = |text: &str| {
         Tree::parse(text, ParseOptions::default())
-            .map_err(|why| ModuleError::failed(format!("the XML: {why}")))
+            .map_err(|why| ModuleError::failed(format!("cannot parse the XML: {why}")))
     };
     let (current, wanted) = (read(&text)?, read(xml)?);
     let entry = wanted.root();
     if wanted.name(entry).is_none_or(|name| name.local != "host") {
         return Err(ModuleError::failed(
-            "`modify` takes a `host` of the network's DHCP, e.g. <host mac='…' name='…' ip='…'/>",
+            "`modify` requires a DHCP `host` element, e.g. <host mac='…' name='…' ip='…'/>",
         ));
     }
     let host_attributes = |tree: &Tree, id| {

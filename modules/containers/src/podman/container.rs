@@ -136,8 +136,8 @@ impl Arguments for Args {
     }
     fn parse(module: &str, given: &Map) -> Result<Args, ArgumentError> {
         args::refuse_unknown(module, given, Self::declared())?;
-        let (own, options) = options::parse_arguments(module, given, OPTIONS)?;
-        Ok(Args { own, options })
+        let (module_args, options) = options::parse_arguments(module, given, OPTIONS)?;
+        Ok(Args { own: module_args, options })
     }
 }
 
@@ -152,34 +152,34 @@ module! {
 }
 
 fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
-    let own = &args.own;
-    if own.state == State::Quadlet {
+    let module_args = &args.own;
+    if module_args.state == State::Quadlet {
         return quadlet(args, host);
     }
-    if !own.executable.contains('/') && !host.has_program(&own.executable) {
-        return Err(host.missing_program(&own.executable, "install the package `podman`"));
+    if !module_args.executable.contains('/') && !host.has_program(&module_args.executable) {
+        return Err(host.missing_program(&module_args.executable, "install the package `podman`"));
     }
-    let before = match host.planned_state(KIND, &own.name) {
+    let before = match host.planned_state(KIND, &module_args.name) {
         Some(planned) => planned,
         None => observe(args, host)?,
     };
-    if own.state == State::Absent {
+    if module_args.state == State::Absent {
         return absent(args, host, &before);
     }
     let mut actions = Vec::new();
     let is_running = before.get("running").is_some_and(Value::truthy);
-    let should_run = match own.state {
+    let should_run = match module_args.state {
         State::Started => true,
         State::Stopped | State::Absent | State::Quadlet => false,
         State::Present | State::Created => is_running,
     };
     let wanted = desired_state(args, should_run);
     let differences = difference(args, &before, &wanted);
-    let must_create = matches!(before, Value::Null) || own.recreate || !differences.is_empty();
+    let must_create = matches!(before, Value::Null) || module_args.recreate || !differences.is_empty();
     let mut steps = Vec::new();
     let mut replacement = None;
     if must_create {
-        let Some(image) = &own.image else {
+        let Some(image) = &module_args.image else {
             let verb = if should_run { "start" } else { "create" };
             return Err(ModuleError::failed(format!(
                 "Cannot {verb} container when image is not specified!"
@@ -189,7 +189,7 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
             steps.push(create(args, image, &[]));
         } else {
             let current_name =
-                before.get("name").map_or_else(|| own.name.clone(), ToString::to_string);
+                before.get("name").map_or_else(|| module_args.name.clone(), ToString::to_string);
             let volumes = anonymous_volumes(args, &current_name, host)?;
             replacement = Some((current_name, volumes));
         }
@@ -198,10 +198,10 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
             (Value::Null, false) => "created",
             _ => "recreated",
         };
-        actions.push(format!("{word} {}", own.name));
+        actions.push(format!("{word} {}", module_args.name));
     }
     let replacement =
-        replacement.as_ref().zip(own.image.as_deref()).map(|((current_name, volumes), image)| {
+        replacement.as_ref().zip(module_args.image.as_deref()).map(|((current_name, volumes), image)| {
             Replacement {
                 args,
                 image,
@@ -214,26 +214,26 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
     if replacement.is_some() {
         // The replacement starts and stops the containers itself.
     } else if should_run && (must_create || !is_running) {
-        steps.push(podman(args, ["start", &own.name]));
-        actions.extend((!must_create).then(|| format!("started {}", own.name)));
-    } else if should_run && own.force_restart {
-        let time = own.restart_time.iter().map(|time| format!("--time={time}"));
+        steps.push(podman(args, ["start", &module_args.name]));
+        actions.extend((!must_create).then(|| format!("started {}", module_args.name)));
+    } else if should_run && module_args.force_restart {
+        let time = module_args.restart_time.iter().map(|time| format!("--time={time}"));
         steps.push(podman(
             args,
-            ["restart".to_string()].into_iter().chain(time).chain([own.name.clone()]),
+            ["restart".to_string()].into_iter().chain(time).chain([module_args.name.clone()]),
         ));
-        actions.push(format!("restarted {}", own.name));
+        actions.push(format!("restarted {}", module_args.name));
     } else if !should_run && is_running && !must_create {
-        let time = own.stop_time.iter().map(|time| format!("--time={time}"));
+        let time = module_args.stop_time.iter().map(|time| format!("--time={time}"));
         steps.push(podman(
             args,
-            ["stop".to_string()].into_iter().chain(time).chain([own.name.clone()]),
+            ["stop".to_string()].into_iter().chain(time).chain([module_args.name.clone()]),
         ));
-        actions.push(format!("stopped {}", own.name));
+        actions.push(format!("stopped {}", module_args.name));
     }
     if !steps.is_empty() || replacement.is_some() {
         let action = if matches!(before, Value::Null) { Action::Create } else { Action::Update };
-        let mut change = Change::new(action, KIND, own.name.as_str());
+        let mut change = Change::new(action, KIND, module_args.name.as_str());
         for (name, old, new) in differences {
             change = change.field(&name, old, new);
         }
@@ -269,31 +269,31 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
 
 /// Writes a Quadlet file, from which systemd creates the container.
 fn quadlet(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
-    let own = &args.own;
-    let Some(image) = &own.image else {
+    let module_args = &args.own;
+    let Some(image) = &module_args.image else {
         return Err(ModuleError::failed("Cannot create a quadlet when image is not specified!"));
     };
     let mut options =
-        vec![("name".to_string(), own.name.clone()), ("image".to_string(), image.clone())];
+        vec![("name".to_string(), module_args.name.clone()), ("image".to_string(), image.clone())];
     options.extend(
-        own.env
+        module_args.env
             .iter()
             .map(|(name, value)| ("env".to_string(), format!("{name}={}", env_value(value)))),
     );
     let given = args.options.iter().filter_map(|option| option.strip_prefix("--")?.split_once('='));
     options.extend(given.map(|(name, value)| (name.to_string(), value.to_string())));
-    let words = command_words(own);
+    let words = command_words(module_args);
     options
         .extend((!words.is_empty()).then(|| ("command".to_string(), Command::new(words).line())));
-    let level = own.log_level.iter().map(|level| format!("--log-level {level}"));
+    let level = module_args.log_level.iter().map(|level| format!("--log-level {level}"));
     options
-        .extend(own.cmd_args.iter().cloned().chain(level).map(|word| ("global".to_string(), word)));
-    let text = quadlet::text(&options, &own.quadlet_options);
+        .extend(module_args.cmd_args.iter().cloned().chain(level).map(|word| ("global".to_string(), word)));
+    let text = quadlet::text(&options, &module_args.quadlet_options);
     let quadlet_file = quadlet::QuadletFile {
-        folder: own.quadlet_dir.as_deref(),
-        name: own.quadlet_filename.as_deref().unwrap_or(&own.name),
-        mode: own.quadlet_file_mode.as_ref(),
-        secret: Value::from(own.env.clone()).has_secret(),
+        directory: module_args.quadlet_dir.as_deref(),
+        name: module_args.quadlet_filename.as_deref().unwrap_or(&module_args.name),
+        mode: module_args.quadlet_file_mode.as_ref(),
+        secret: Value::from(module_args.env.clone()).has_secret(),
     };
     quadlet::write(&quadlet_file, &text, host)?;
     let text =
@@ -306,21 +306,21 @@ fn quadlet(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
 
 /// Builds the return values, and generates the systemd units if `generate_systemd` asks for them.
 fn finish(args: &Args, host: &mut Host, actions: Vec<String>) -> Result<Outcome, ModuleError> {
-    let own = &args.own;
-    let secret = Value::from(own.env.clone()).has_secret();
-    let shown = |value: Value| if secret { value.into_secret() } else { value };
-    let (planned, is_changed) = (!host.is_unchanged_by_plan(KIND, &own.name), !actions.is_empty());
+    let module_args = &args.own;
+    let secret = Value::from(module_args.env.clone()).has_secret();
+    let mark_if_secret = |value: Value| if secret { value.into_secret() } else { value };
+    let (planned, is_changed) = (!host.is_unchanged_by_plan(KIND, &module_args.name), !actions.is_empty());
     let mut outcome = Outcome::new().with("actions", Value::from(actions));
-    if !own.generate_systemd.is_empty() {
+    if !module_args.generate_systemd.is_empty() {
         let source = unit::Source {
-            program: &own.executable,
+            program: &module_args.executable,
             kind: "container",
-            name: &own.name,
+            name: &module_args.name,
             secret,
             is_changed: planned || is_changed,
         };
-        outcome = match source.generate(&own.generate_systemd, planned, host)? {
-            Some(units) => outcome.with("podman_systemd", shown(Value::from(units))),
+        outcome = match source.generate(&module_args.generate_systemd, planned, host)? {
+            Some(units) => outcome.with("podman_systemd", mark_if_secret(Value::from(units))),
             None => outcome.with_unknown("podman_systemd"),
         };
     }
@@ -330,7 +330,7 @@ fn finish(args: &Args, host: &mut Host, actions: Vec<String>) -> Result<Outcome,
     // With `rm`, the container may already have exited and been removed.
     let container = inspect(args, &args.own.name, host)?
         .map_or_else(|| Map::default().into(), |json| Value::from_json(&json));
-    Ok(outcome.with("container", shown(container)))
+    Ok(outcome.with("container", mark_if_secret(container)))
 }
 
 /// Handles `state: absent`: removes the container, unless `before` is null.
@@ -354,22 +354,22 @@ fn absent(args: &Args, host: &mut Host, before: &Value) -> Result<Outcome, Modul
 
 /// Builds a `podman container …` command with the task's global options.
 pub(super) fn podman<S: Into<String>>(args: &Args, tail: impl IntoIterator<Item = S>) -> Command {
-    let own = &args.own;
-    let level = own.log_level.iter().map(|level| format!("--log-level={level}"));
+    let module_args = &args.own;
+    let level = module_args.log_level.iter().map(|level| format!("--log-level={level}"));
     let head =
-        std::iter::once(own.executable.clone()).chain(own.cmd_args.iter().cloned()).chain(level);
+        std::iter::once(module_args.executable.clone()).chain(module_args.cmd_args.iter().cloned()).chain(level);
     Command::new(head.chain(["container".to_string()]).chain(tail.into_iter().map(Into::into)))
 }
 
 /// Builds the `podman container rm` command for the container `name`, with the task's `delete_*`
 /// options.
 pub(super) fn remove_command(args: &Args, name: &str) -> Command {
-    let own = &args.own;
+    let module_args = &args.own;
     let mut tail = vec!["rm".to_string()];
-    tail.extend(own.force_delete.then(|| "--force".to_string()));
-    tail.extend(own.delete_depend.then(|| "--depend".to_string()));
-    tail.extend(own.delete_volumes.then(|| "--volumes".to_string()));
-    tail.extend(own.delete_time.iter().map(|time| format!("--time={time}")));
+    tail.extend(module_args.force_delete.then(|| "--force".to_string()));
+    tail.extend(module_args.delete_depend.then(|| "--depend".to_string()));
+    tail.extend(module_args.delete_volumes.then(|| "--volumes".to_string()));
+    tail.extend(module_args.delete_time.iter().map(|time| format!("--time={time}")));
     tail.push(name.to_string());
     podman(args, tail)
 }
@@ -385,8 +385,8 @@ fn affects_podman(name: &str) -> bool {
         || prefixes.iter().any(|b| name.starts_with(b))
 }
 
-/// Returns the anonymous volumes of the container `current_name` that its replacement should keep, as
-/// `NAME:PATH[:ro]`. Leaves out paths that the task mounts, and all with `delete_volumes`.
+/// Returns the anonymous volumes of the container `current_name` that its replacement should keep,
+/// as `NAME:PATH[:ro]`. Leaves out paths that the task mounts, and all with `delete_volumes`.
 fn anonymous_volumes(
     args: &Args,
     current_name: &str,
@@ -425,10 +425,10 @@ fn anonymous_volumes(
 /// Builds the `podman container create` command with these additional volumes. Values of `env` are
 /// passed in the environment where possible, to keep them off the command line.
 pub(super) fn create(args: &Args, image: &str, volumes: &[String]) -> Command {
-    let own = &args.own;
-    let mut tail = vec!["create".to_string(), format!("--name={}", own.name)];
+    let module_args = &args.own;
+    let mut tail = vec!["create".to_string(), format!("--name={}", module_args.name)];
     let mut environment = Vec::new();
-    for (name, value) in &own.env {
+    for (name, value) in &module_args.env {
         let (name, text) = (name.to_string(), env_value(value));
         if affects_podman(&name) {
             tail.push(format!("--env={name}={text}"));
@@ -442,7 +442,7 @@ pub(super) fn create(args: &Args, image: &str, volumes: &[String]) -> Command {
     tail.extend(args.options.iter().cloned());
     tail.extend(volumes.iter().map(|volume| format!("--volume={volume}")));
     tail.push(image.to_string());
-    tail.extend(command_words(own));
+    tail.extend(command_words(module_args));
     Command { environment, ..podman(args, tail) }
 }
 
@@ -455,8 +455,8 @@ fn env_value(value: &Value) -> String {
     }
 }
 
-fn command_words(own: &Own) -> Vec<String> {
-    match own.command.as_ref().map(Value::reveal) {
+fn command_words(module_args: &Own) -> Vec<String> {
+    match module_args.command.as_ref().map(Value::reveal) {
         None => Vec::new(),
         Some(Value::List(items)) => items.iter().map(text).collect(),
         Some(line) => words(&line.to_string()).unwrap_or_else(|_| vec![line.to_string()]),
@@ -495,8 +495,8 @@ fn inspect(args: &Args, name: &str, host: &mut Host) -> Result<Option<Json>, Mod
     Ok(Some(json[0].clone()))
 }
 
-/// Returns the container's current state in the form of `wanted`, or null if there is none. `env`
-/// has only the variables that a task named, not those of the image.
+/// Returns the container's current state in the format of `desired_state`, or null if there is
+/// none. `env` has only the variables that a task named, not those of the image.
 fn observe(args: &Args, host: &mut Host) -> Result<Value, ModuleError> {
     // An interrupted replacement leaves the old container under another name.
     let (mut name, mut found) = (args.own.name.clone(), inspect(args, &args.own.name, host)?);

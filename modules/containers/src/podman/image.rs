@@ -122,12 +122,12 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
     };
     if args.state == State::Absent {
         // `name` may be an image ID, which takes no tag.
-        let known = if is_present {
+        let existing_name = if is_present {
             Some(name.clone())
         } else {
             Some(args.name.clone()).filter(|_| host.is_unchanged_by_plan(KIND, &name))
         };
-        let known = match known {
+        let existing_name = match existing_name {
             Some(name) if is_present || exists(&name, host)? => name,
             _ => {
                 return Ok(Outcome::new()
@@ -140,22 +140,22 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
             ["image".to_string(), "rm".into()]
                 .into_iter()
                 .chain(args.force.then(|| "--force".into()))
-                .chain([known.clone()]),
+                .chain([existing_name.clone()]),
         );
         let change = Change::new(Action::Delete, KIND, name).field("state", "present", Value::Null);
         host.perform_change(change, Value::Null, |host| host.run_unrecorded(&[remove]))?;
         return Ok(Outcome::new()
-            .with("actions", Value::list([Value::from(format!("Removed image {known}"))]))
+            .with("actions", Value::list([Value::from(format!("Removed image {existing_name}"))]))
             .with("image", Map::default()));
     }
     let mut actions = Vec::new();
     let builds = args.state == State::Build || args.path.is_some() || !args.build.is_empty();
     let containerfile_digest = if builds { containerfile_digest(args, host)? } else { None };
-    let other = is_present
+    let containerfile_changed = is_present
         && host.is_unchanged_by_plan(KIND, &name)
         && containerfile_digest.is_some()
         && label(args, &name, host)?.is_some_and(|old| Some(old) != containerfile_digest);
-    if !is_present || other || args.force {
+    if !is_present || containerfile_changed || args.force {
         if !builds && !args.pull {
             return Err(Failure::new(format!(
                 "the image {name} does not exist locally, and `pull` is false"
@@ -167,7 +167,7 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
             false => {
                 Change::new(Action::Create, KIND, name.as_str()).field("state", Value::Null, word)
             }
-            true if other => Change::new(Action::Update, KIND, name.as_str()).field(
+            true if containerfile_changed => Change::new(Action::Update, KIND, name.as_str()).field(
                 "built of",
                 "another file",
                 "this file",
@@ -238,7 +238,7 @@ fn with_login(
     let mut options: Vec<String> =
         args.validate_certs.iter().map(|verify| format!("--tls-verify={verify}")).collect();
     options
-        .extend(args.ca_cert_dir.iter().map(|folder| format!("--cert-dir={}", folder.display())));
+        .extend(args.ca_cert_dir.iter().map(|directory| format!("--cert-dir={}", directory.display())));
     let Some((user, password)) =
         args.username.as_ref().zip(args.password.as_ref()).filter(|_| host.is_live())
     else {
@@ -246,11 +246,11 @@ fn with_login(
         return work(host, options);
     };
     let image = image.split_once("://").map_or(image, |(_, rest)| rest);
-    let first = image.split('/').next().filter(|first| {
-        image.contains('/') && (first.contains(['.', ':']) || *first == "localhost")
+    let registry = image.split('/').next().filter(|registry| {
+        image.contains('/') && (registry.contains(['.', ':']) || *registry == "localhost")
     });
     let login = base64::engine::general_purpose::STANDARD.encode(format!("{user}:{password}"));
-    let logins = json!({"auths": {first.unwrap_or("docker.io"): {"auth": login}}}).to_string();
+    let logins = json!({"auths": {registry.unwrap_or("docker.io"): {"auth": login}}}).to_string();
     host.with_private_file("auth.json", logins.as_bytes(), |host, file| {
         options.push(format!("--authfile={}", file.display()));
         work(host, options)
@@ -451,7 +451,8 @@ esac
                 &more,
             )
         };
-        // `assert_converges` cannot be used: it compares file trees, and the command log is in the tree.
+        // `assert_converges` cannot be used: it compares file trees, and the command log is in the
+        // tree.
         let mut changes = |args: serde_json::Value| {
             [true, true].map(|live| bench.run(live, &MODULE, args.clone()).changes.len())
         };

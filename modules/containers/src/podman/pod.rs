@@ -187,8 +187,8 @@ impl Arguments for Args {
     }
     fn parse(module: &str, given: &Map) -> Result<Args, ArgumentError> {
         args::refuse_unknown(module, given, Self::declared())?;
-        let (own, options) = options::parse_arguments(module, given, option_specs())?;
-        Ok(Args { own, options })
+        let (module_args, options) = options::parse_arguments(module, given, option_specs())?;
+        Ok(Args { own: module_args, options })
     }
 }
 
@@ -201,9 +201,9 @@ module! {
 }
 
 fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
-    let (own, name) = (&args.own, args.own.name.as_str());
-    if !own.executable.contains('/') && !host.has_program(&own.executable) {
-        return Err(host.missing_program(&own.executable, "install the package `podman`"));
+    let (module_args, name) = (&args.own, args.own.name.as_str());
+    if !module_args.executable.contains('/') && !host.has_program(&module_args.executable) {
+        return Err(host.missing_program(&module_args.executable, "install the package `podman`"));
     }
     let before = match host.planned_state(KIND, name) {
         Some(planned) => planned,
@@ -211,7 +211,7 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
     };
     let exists = before != Value::Null;
     let mut actions = Vec::new();
-    if own.state == State::Absent {
+    if module_args.state == State::Absent {
         if exists {
             let change = Change::new(Action::Delete, KIND, name).field(
                 "state",
@@ -235,7 +235,7 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
     );
     let wanted = spec::parse(&create.argv);
     // A task that stops, kills or unpauses a pod must not recreate it.
-    let never_recreates = matches!(own.state, State::Stopped | State::Killed | State::Unpaused);
+    let never_recreates = matches!(module_args.state, State::Stopped | State::Killed | State::Unpaused);
     let differing: Vec<(String, Value, Value)> = match before.as_map() {
         // The positional argument, which is parsed as `image`, is only another way to name a pod.
         Some(actual) if !args.options.is_empty() && !never_recreates => {
@@ -243,7 +243,7 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
         }
         _ => Vec::new(),
     };
-    let must_create = !exists || own.recreate || !differing.is_empty();
+    let must_create = !exists || module_args.recreate || !differing.is_empty();
     let mut steps = Vec::new();
     if must_create {
         steps.extend(exists.then(|| pod(args, ["rm", "--force", name])));
@@ -256,10 +256,10 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
         .map(ToString::to_string)
         .filter(|_| !must_create)
         .unwrap_or_else(|| "Created".into());
-    let step = transition_verb(own.state, &state);
+    let step = transition_verb(module_args.state, &state);
     if let Some((verb, _)) = step {
         steps.push(pod(args, [verb, name]));
-        actions.push(Value::from(format!("{} {name}", own.state.word())));
+        actions.push(Value::from(format!("{} {name}", module_args.state.word())));
     }
     if !steps.is_empty() {
         let after = step.map_or(state.as_str(), |(_, after)| after);
@@ -339,25 +339,25 @@ fn observe(args: &Args, host: &mut Host) -> Result<Value, ModuleError> {
         .filter_map(Json::as_str)
         .map(str::to_string)
         .collect();
-    let mut is = spec::parse(&words);
-    is.insert(Value::str("state"), Value::str(pod["State"].as_str().unwrap_or_default()));
-    Ok(is.into())
+    let mut current_state = spec::parse(&words);
+    current_state.insert(Value::str("state"), Value::str(pod["State"].as_str().unwrap_or_default()));
+    Ok(current_state.into())
 }
 
-/// Builds the return values, and generates the systemd units if requested. `is_changed` is true if the
-/// task changed the pod.
+/// Builds the return values, and generates the systemd units if requested. `is_changed` is true if
+/// the task changed the pod.
 fn finish(args: &Args, is_changed: bool, host: &mut Host) -> Result<Outcome, ModuleError> {
-    let own = &args.own;
-    let (planned, mut outcome) = (!host.is_unchanged_by_plan(KIND, &own.name), Outcome::new());
-    if !own.generate_systemd.is_empty() {
+    let module_args = &args.own;
+    let (planned, mut outcome) = (!host.is_unchanged_by_plan(KIND, &module_args.name), Outcome::new());
+    if !module_args.generate_systemd.is_empty() {
         let source = unit::Source {
-            program: &own.executable,
+            program: &module_args.executable,
             kind: "pod",
-            name: &own.name,
+            name: &module_args.name,
             secret: false,
             is_changed: planned || is_changed,
         };
-        outcome = match source.generate(&own.generate_systemd, planned, host)? {
+        outcome = match source.generate(&module_args.generate_systemd, planned, host)? {
             Some(units) => outcome.with("podman_systemd", units),
             None => outcome.with_unknown("podman_systemd"),
         };

@@ -78,7 +78,7 @@ const QUADLET_KEYS: [(&str, &str); 65] = [
 #[derive(Debug)]
 pub(super) struct QuadletFile<'a> {
     /// The directory. Defaults to the one that systemd searches.
-    pub(super) folder: Option<&'a Path>,
+    pub(super) directory: Option<&'a Path>,
     /// The file name, without its extension.
     pub(super) name: &'a str,
     pub(super) mode: Option<&'a Mode>,
@@ -155,17 +155,17 @@ pub(super) fn write(
     text: &str,
     host: &mut Host,
 ) -> Result<(), ModuleError> {
-    let folder = match quadlet_file.folder {
-        Some(folder) => folder.to_path_buf(),
+    let directory = match quadlet_file.directory {
+        Some(directory) => directory.to_path_buf(),
         None if rustix::process::geteuid().is_root() => PathBuf::from("/etc/containers/systemd"),
         None => host.expand_home("~/.config/containers/systemd"),
     };
-    let file = folder.join(format!("{}.container", quadlet_file.name));
+    let file = directory.join(format!("{}.container", quadlet_file.name));
     let exists = host.files().stat(&file)?.is_some();
     let default_mode = (!exists).then_some(Mode::Bits(0o640));
     let entry = Some(Entry::File(Content::of(text.as_bytes().to_vec())));
     host.files()
-        .converge(&folder, &Desired { entry: Some(Entry::Directory), ..Desired::default() })?;
+        .converge(&directory, &Desired { entry: Some(Entry::Directory), ..Desired::default() })?;
     let desired = Desired {
         entry,
         mode: quadlet_file.mode.cloned().or(default_mode),

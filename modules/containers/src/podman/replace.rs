@@ -39,15 +39,15 @@ impl Replacement<'_> {
     /// one, stop the old and start the new; remove the old.
     fn phases(&self) -> [Vec<Command>; 3] {
         let (name, backup_name) = (self.name(), old_container_name(self.name()));
-        let keep = (self.current_name != backup_name)
+        let rename_old = (self.current_name != backup_name)
             .then(|| podman(self.args, ["rename", name, &backup_name]));
         let mut create_commands = vec![create(self.args, self.image, &self.volumes)];
         if self.was_running {
-            let own = &self.args.own;
-            let time = own
+            let module_args = &self.args.own;
+            let time = module_args
                 .delete_time
                 .as_ref()
-                .or(own.stop_time.as_ref())
+                .or(module_args.stop_time.as_ref())
                 .map(|time| format!("--time={time}"));
             create_commands.push(podman(
                 self.args,
@@ -55,7 +55,7 @@ impl Replacement<'_> {
             ));
         }
         create_commands.extend(self.should_run.then(|| podman(self.args, ["start", name])));
-        [keep.into_iter().collect(), create_commands, vec![remove_command(self.args, &backup_name)]]
+        [rename_old.into_iter().collect(), create_commands, vec![remove_command(self.args, &backup_name)]]
     }
 
     /// Returns the command lines of all phases, for `podman_actions`.
@@ -67,24 +67,24 @@ impl Replacement<'_> {
     pub(super) fn execute(&self, host: &mut Host) -> Result<(), ModuleError> {
         let [set_aside, create_new, remove_old] = self.phases();
         host.run_unrecorded(&set_aside)?;
-        let done = host
+        let result = host
             .run_unrecorded(&create_new)
             .and_then(|()| self.watch_startup(host))
             .and_then(|()| host.run_unrecorded(&remove_old));
-        let Err(ModuleError::Failed(mut failure)) = done else { return done };
+        let Err(ModuleError::Failed(mut failure)) = result else { return result };
         match self.roll_back(host) {
             Ok(()) => {
                 host.discard_last_change();
                 failure.message += &format!("; the container {} is as it was before", self.name());
             }
-            Err(ModuleError::Failed(other)) => {
+            Err(ModuleError::Failed(rollback_error)) => {
                 let backup_name = old_container_name(self.name());
                 failure.message += &format!(
                     "; the old container, now called {backup_name}, could not be restored: {}",
-                    other.message
+                    rollback_error.message
                 );
             }
-            Err(other) => return Err(other),
+            Err(rollback_error) => return Err(rollback_error),
         }
         Err(ModuleError::Failed(failure))
     }
@@ -101,12 +101,12 @@ impl Replacement<'_> {
 
     /// Fails if the new container exits with an error or restarts right after starting.
     fn watch_startup(&self, host: &mut Host) -> Result<(), ModuleError> {
-        let end = Instant::now() + STARTUP_WATCH_TIME;
-        while self.was_running && self.should_run && Instant::now() < end {
+        let deadline = Instant::now() + STARTUP_WATCH_TIME;
+        while self.was_running && self.should_run && Instant::now() < deadline {
             let output = host.query(&podman(self.args, ["inspect", self.name()]))?;
-            let all: Json = serde_json::from_slice(&output.stdout).unwrap_or_default();
+            let inspection: Json = serde_json::from_slice(&output.stdout).unwrap_or_default();
             let (state, has_restarted) =
-                (&all[0]["State"], all[0]["RestartCount"].as_i64().unwrap_or(0) > 0);
+                (&inspection[0]["State"], inspection[0]["RestartCount"].as_i64().unwrap_or(0) > 0);
             let status = state["ExitCode"].as_i64().unwrap_or(0);
             if has_restarted || state["Running"] == false && status != 0 {
                 let logs = host.query(&podman(self.args, ["logs", "--tail=10", self.name()]))?;

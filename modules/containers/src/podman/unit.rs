@@ -48,23 +48,23 @@ impl Source<'_> {
         host: &mut Host,
     ) -> Result<Option<Map>, ModuleError> {
         let command = self.command(given);
-        let folder: Option<PathBuf> =
-            given.get("path").map(|folder| host.expand_home(&folder.to_string()));
-        if let Some(folder) = &folder {
+        let directory: Option<PathBuf> =
+            given.get("path").map(|directory| host.expand_home(&directory.to_string()));
+        if let Some(directory) = &directory {
             host.files().converge(
-                folder,
+                directory,
                 &Desired { entry: Some(Entry::Directory), ..Desired::default() },
             )?;
         }
         if planned {
-            if let Some(folder) = folder {
+            if let Some(directory) = directory {
                 let word = |name: &str, default: &str| {
                     given.get(name).map_or_else(|| default.to_string(), ToString::to_string)
                 };
                 let (prefix, separator) =
                     (word(&format!("{}_prefix", self.kind), self.kind), word("separator", "-"));
                 self.write(
-                    &folder.join(format!("{prefix}{separator}{}.service", self.name)),
+                    &directory.join(format!("{prefix}{separator}{}.service", self.name)),
                     String::new(),
                     host,
                 )?;
@@ -73,12 +73,12 @@ impl Source<'_> {
         }
         let output = host.query(&command)?.require("Podman cannot generate the systemd units")?;
         let json: serde_json::Value = serde_json::from_slice(&output.stdout)
-            .map_err(|e| ModuleError::failed(format!("Podman's units: {e}")))?;
+            .map_err(|e| ModuleError::failed(format!("the output of `podman generate systemd` is not JSON: {e}")))?;
         let units = Value::from_json(&json).as_map().cloned().unwrap_or_default();
-        for (name, text) in folder.iter().flat_map(|_| &units) {
-            let file = folder
+        for (name, text) in directory.iter().flat_map(|_| &units) {
+            let file = directory
                 .iter()
-                .map(|folder| folder.join(format!("{name}.service")))
+                .map(|directory| directory.join(format!("{name}.service")))
                 .next()
                 .unwrap_or_default();
             let existing =
@@ -122,6 +122,7 @@ impl Source<'_> {
         Command::new(argv)
     }
 
+    /// Writes a unit file. If the container or pod changes, a plan shows the content as unknown.
     fn write(
         &self,
         file: &std::path::Path,

@@ -16,7 +16,7 @@ impl Comparisons {
     /// Parses and validates `comparisons`, together with the older `ignore_image` and
     /// `purge_networks`.
     pub(super) fn read(args: &Args) -> Result<Comparisons, ModuleError> {
-        let mut read = Comparisons::default();
+        let mut comparisons = Comparisons::default();
         let declared = Args::declared();
         for (key, word) in args.comparisons.iter().flatten() {
             let (key, word) = (key.to_string(), word.to_string());
@@ -31,7 +31,7 @@ impl Comparisons {
                 }
             };
             if key == "*" {
-                read.all = Some(strictness);
+                comparisons.all = Some(strictness);
                 continue;
             }
             let name = declared
@@ -49,15 +49,15 @@ impl Comparisons {
                 );
                 return Err(ModuleError::failed(message));
             }
-            read.per_option.push((name, strictness));
+            comparisons.per_option.push((name, strictness));
         }
         if args.ignore_image {
-            read.per_option.push(("image", Strictness::Ignore));
+            comparisons.per_option.push(("image", Strictness::Ignore));
         }
         if args.purge_networks {
-            read.per_option.push(("networks", Strictness::Strict));
+            comparisons.per_option.push(("networks", Strictness::Strict));
         }
-        Ok(read)
+        Ok(comparisons)
     }
 
     /// Returns how strictly an option is compared: by its own entry, else by `*`, else by its

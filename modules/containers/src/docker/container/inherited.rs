@@ -43,7 +43,7 @@ impl CarriedOver {
             return Ok(carried_over);
         }
         let task_targets = task_mount_targets(args, engine, host)?;
-        carried_over.mount(args, old, &task_targets, comparisons);
+        carried_over.carry_over_mounts(args, old, &task_targets, comparisons);
         carried_over.carry_over_networks(
             old,
             mode,
@@ -52,7 +52,7 @@ impl CarriedOver {
         for network in carried_over.networks.split_off(wanted.len()) {
             let name = network.name.as_str();
             let exists = match host.planned_state("network", name) {
-                Some(known) => !matches!(known, Value::Null),
+                Some(planned_state) => !matches!(planned_state, Value::Null),
                 None => host.docker_get(engine, &format!("/networks/{}", escaped(name)))?.is_some(),
             };
             // Skip networks that no longer exist.
@@ -68,7 +68,7 @@ impl CarriedOver {
     /// Sorts the old container's mounts at paths not in `task_targets` into those carried over and
     /// those left behind. Anonymous volumes and mounts at the image's volume paths are carried over
     /// by default, as Compose does.
-    fn mount(
+    fn carry_over_mounts(
         &mut self,
         args: &Args,
         old: &Json,
@@ -104,8 +104,8 @@ impl CarriedOver {
         }
     }
 
-    /// Carries over the old container's networks, aliases and static addresses, by which others
-    /// find it, unless `strict`. The task's settings win.
+    /// Carries over the old container's networks, aliases and static addresses, which other
+    /// containers use to reach it, unless `strict`. The task's settings win.
     fn carry_over_networks(&mut self, old: &Json, mode: Option<&str>, strict: bool) {
         let Some(existing) =
             json_at(old, "NetworkSettings.Networks").as_object().filter(|_| !strict)
@@ -128,21 +128,21 @@ impl CarriedOver {
         if mode.is_some_and(|mode| !has_own_network_stack(mode)) {
             return;
         }
-        let first = json_at(old, "HostConfig.NetworkMode")
+        let primary = json_at(old, "HostConfig.NetworkMode")
             .as_str()
             .filter(|mode| has_own_network_stack(mode))
             .unwrap_or_default();
-        let is_first = |name: &str| {
-            name == first
-                || existing[name]["NetworkID"] == first
-                || name == "bridge" && matches!(first, "default" | "")
+        let is_primary = |name: &str| {
+            name == primary
+                || existing[name]["NetworkID"] == primary
+                || name == "bridge" && matches!(primary, "default" | "")
         };
-        let others: Vec<_> = existing
+        let unlisted_networks: Vec<_> = existing
             .iter()
             .filter(|(name, _)| !self.networks.iter().any(|known| known.name == **name))
             .collect();
-        for (name, endpoint) in others {
-            match (is_first(name), mode) {
+        for (name, endpoint) in unlisted_networks {
+            match (is_primary(name), mode) {
                 // Skip the primary network if the task replaces it or it is the default bridge.
                 (true, Some(_)) => continue,
                 (true, None) if name == "bridge" => continue,
@@ -211,8 +211,8 @@ fn task_mount_targets(
 }
 
 /// Strips trailing slashes from a path other than `/`.
-fn without_trailing_slash(place: &str) -> &str {
-    if place.len() > 1 { place.trim_end_matches('/') } else { place }
+fn without_trailing_slash(path: &str) -> &str {
+    if path.len() > 1 { path.trim_end_matches('/') } else { path }
 }
 
 /// Returns the user-set part of a network endpoint (static addresses, links, driver options,

@@ -54,20 +54,20 @@ pub(super) fn wanted(args: &Args) -> Result<Vec<Wanted>, ModuleError> {
 #[derive(Debug, Default)]
 pub(super) struct NetworkChanges {
     /// Networks to disconnect from.
-    pub(super) leave: Vec<String>,
+    pub(super) disconnect: Vec<String>,
     /// Networks to connect to.
-    pub(super) join: Vec<Wanted>,
+    pub(super) connect: Vec<Wanted>,
     /// The network names before and after, for the diff.
     pub(super) diff: (Vec<String>, Vec<String>),
 }
 
 impl NetworkChanges {
     pub(super) fn is_empty(&self) -> bool {
-        self.leave.is_empty() && self.join.is_empty()
+        self.disconnect.is_empty() && self.connect.is_empty()
     }
 
-    /// Returns the networks to leave and join so that an existing container matches the task,
-    /// honouring `comparisons`.
+    /// Returns the networks to disconnect from and connect to so that an existing container matches
+    /// the task, honouring `comparisons`.
     pub(super) fn for_existing(
         args: &Args,
         wanted: &[Wanted],
@@ -105,36 +105,36 @@ impl NetworkChanges {
             match existing.get(&network.name) {
                 Some(endpoint) if endpoint_matches(&network.endpoint, endpoint) => {}
                 Some(_) => {
-                    changes.leave.push(network.name.clone());
-                    changes.join.push(network.clone());
+                    changes.disconnect.push(network.name.clone());
+                    changes.connect.push(network.clone());
                 }
                 None => {
-                    changes.join.push(network.clone());
+                    changes.connect.push(network.clone());
                     changes.diff.1.push(network.name.clone());
                 }
             }
         }
         if is_exclusive {
-            let others =
+            let unwanted =
                 existing.keys().filter(|name| !wanted.iter().any(|w| w.name == **name)).cloned();
-            changes.leave.extend(others);
+            changes.disconnect.extend(unwanted);
             changes.diff.1.retain(|name| wanted.iter().any(|w| w.name == *name));
         }
         changes
     }
 
-    /// Carries out the steps: disconnects the container from `leave`, then connects it to `join`.
+    /// Applies the changes to the container `id`: first the disconnections, then the connections.
     pub(super) fn apply(
         &self,
         id: &str,
         engine: &Engine,
         host: &mut Host,
     ) -> Result<(), ModuleError> {
-        for name in &self.leave {
-            leave(name, id, engine, host)?;
+        for name in &self.disconnect {
+            disconnect(name, id, engine, host)?;
         }
-        for network in &self.join {
-            join(network, id, engine, host)?;
+        for network in &self.connect {
+            connect(network, id, engine, host)?;
         }
         Ok(())
     }
@@ -177,7 +177,7 @@ fn same_address(a: &str, b: &str) -> bool {
 }
 
 /// Disconnects a container from a network.
-pub(super) fn leave(
+pub(super) fn disconnect(
     name: &str,
     id: &str,
     engine: &Engine,
@@ -192,7 +192,7 @@ pub(super) fn leave(
 }
 
 /// Connects a container to a network.
-fn join(network: &Wanted, id: &str, engine: &Engine, host: &mut Host) -> Result<(), ModuleError> {
+fn connect(network: &Wanted, id: &str, engine: &Engine, host: &mut Host) -> Result<(), ModuleError> {
     let body = json!({"Container": id, "EndpointConfig": network.endpoint});
     let call = Call::post(format!("/networks/{}/connect", escaped(&network.name)), &body);
     let error_context = format!("Error connecting container to network {}", network.name);
@@ -244,11 +244,11 @@ pub(super) fn predict_endpoints(wanted: &[Wanted], mode: Option<&str>) -> Value 
     let mode_network = mode
         .filter(|m| !m.starts_with("container:"))
         .map(|m| if m == "default" { "bridge" } else { m });
-    let first = mode_network
+    let primary = mode_network
         .or(wanted.is_empty().then_some("bridge"))
         .map(|name| (name.to_string(), Value::map::<&str>([])));
-    let others = wanted.iter().map(|w| (w.name.clone(), Value::from_json(&w.endpoint)));
-    Value::map(first.into_iter().chain(others))
+    let requested = wanted.iter().map(|w| (w.name.clone(), Value::from_json(&w.endpoint)));
+    Value::map(primary.into_iter().chain(requested))
 }
 
 #[cfg(test)]

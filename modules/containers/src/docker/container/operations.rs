@@ -34,8 +34,8 @@ pub(super) struct CreationInputs<'a> {
 }
 
 impl ContainerTask<'_> {
-    /// Creates a container named `container_name` and connects its networks, without starting it. Returns
-    /// its ID.
+    /// Creates a container named `container_name` and connects its networks, without starting it.
+    /// Returns its ID.
     pub(super) fn create(
         &self,
         container_name: &str,
@@ -123,8 +123,8 @@ impl ContainerTask<'_> {
         let mut network_changes = NetworkChanges::compute(networks, &inspection, strict);
         // Networks connected at creation already have their settings, although Docker reports them
         // only once the container runs.
-        network_changes.leave.retain(|name| !endpoints.contains_key(name));
-        network_changes.join.retain(|network| !endpoints.contains_key(&network.name));
+        network_changes.disconnect.retain(|name| !endpoints.contains_key(name));
+        network_changes.connect.retain(|network| !endpoints.contains_key(&network.name));
         network_changes.apply(&id, &self.engine, host)?;
         Ok(id)
     }
@@ -272,8 +272,8 @@ impl ContainerTask<'_> {
     }
 
     /// Stops a container, or kills it with `force_kill`; a paused one is unpaused first.
-    pub(super) fn stop(&self, id: &str, now: Status, host: &mut Host) -> Result<(), ModuleError> {
-        if now == Status::Paused {
+    pub(super) fn stop(&self, id: &str, status: Status, host: &mut Host) -> Result<(), ModuleError> {
+        if status == Status::Paused {
             // A paused container cannot handle the stop signal.
             host.docker_modify(
                 &self.engine,
@@ -336,7 +336,7 @@ impl ContainerTask<'_> {
         let mut answer = host
             .docker_modify(&self.engine, &Call::new("DELETE", path.as_str()))?
             .unwrap_or_default();
-        let end = self
+        let deadline = self
             .args
             .removal_wait_timeout
             .map(|seconds| Instant::now() + Duration::from_secs_f64(seconds.max(0.0)));
@@ -351,7 +351,7 @@ impl ContainerTask<'_> {
             if host.docker_get(&self.engine, &format!("/containers/{id}/json"))?.is_none() {
                 return Ok(());
             }
-            if end.is_some_and(|end| Instant::now() > end) {
+            if deadline.is_some_and(|deadline| Instant::now() > deadline) {
                 return Err(ModuleError::failed(format!(
                     "Timeout while waiting for container '{}' to be removed",
                     self.args.name
@@ -363,7 +363,7 @@ impl ContainerTask<'_> {
 
     pub(super) fn wait_until_healthy(&self, host: &mut Host) -> Result<(), ModuleError> {
         let limit = self.args.healthy_wait_timeout;
-        let end = (limit > 0.0).then(|| Instant::now() + Duration::from_secs_f64(limit));
+        let deadline = (limit > 0.0).then(|| Instant::now() + Duration::from_secs_f64(limit));
         loop {
             let container = self.inspect(host)?;
             let health = json_at(&container, "State.Health");
@@ -383,7 +383,7 @@ impl ContainerTask<'_> {
                     ))
                     .into());
                 }
-                Some(status) if end.is_some_and(|end| Instant::now() > end) => {
+                Some(status) if deadline.is_some_and(|deadline| Instant::now() > deadline) => {
                     let message = format!(
                         "Timeout of {limit:.0} seconds exceeded while waiting for container '{}': it is {status}",
                         self.args.name

@@ -163,9 +163,9 @@ pub(super) fn desired(
 ) -> Result<Vec<Setting>, ModuleError> {
     let mut desired = SettingsBuilder { container: context.container, all: Vec::new() };
     add_process_options(args, &mut desired)?;
-    limits(args, &mut desired)?;
+    add_limit_options(args, &mut desired)?;
     add_isolation_options(args, &mut desired, context);
-    devices(args, &mut desired)?;
+    add_device_options(args, &mut desired)?;
     add_inherited_options(args, &mut desired, context, host)?;
     add_storage_options(args, &mut desired, context, host)?;
     // If an earlier task in the plan changed the container, compare with the planned values.
@@ -258,7 +258,7 @@ fn healthcheck(given: &Map) -> Result<Json, ModuleError> {
 }
 
 /// Adds the resource limits and the restart policy.
-fn limits(args: &Args, desired: &mut SettingsBuilder<'_>) -> Result<(), ModuleError> {
+fn add_limit_options(args: &Args, desired: &mut SettingsBuilder<'_>) -> Result<(), ModuleError> {
     let size = |option: &'static str, given: &Option<String>| {
         given.as_deref().map(|text| parse_bytes(option, text)).transpose()
     };
@@ -418,7 +418,7 @@ fn link_in_task_form(link: &str) -> String {
     format!("{}:{}", other.trim_start_matches('/'), alias.rsplit('/').next().unwrap_or(alias))
 }
 
-fn devices(args: &Args, desired: &mut SettingsBuilder<'_>) -> Result<(), ModuleError> {
+fn add_device_options(args: &Args, desired: &mut SettingsBuilder<'_>) -> Result<(), ModuleError> {
     if let Some(devices) = &args.devices {
         let wanted = devices.iter().map(|text| {
             let mut parts = text.split(':');
@@ -434,7 +434,7 @@ fn devices(args: &Args, desired: &mut SettingsBuilder<'_>) -> Result<(), ModuleE
         Shape::List,
         args.device_cgroup_rules.as_ref(),
     );
-    for (option, path, given, sizes) in [
+    for (option, path, given, is_bytes) in [
         ("device_read_bps", "HostConfig.BlkioDeviceReadBps", &args.device_read_bps, true),
         ("device_write_bps", "HostConfig.BlkioDeviceWriteBps", &args.device_write_bps, true),
         ("device_read_iops", "HostConfig.BlkioDeviceReadIOps", &args.device_read_iops, false),
@@ -442,7 +442,7 @@ fn devices(args: &Args, desired: &mut SettingsBuilder<'_>) -> Result<(), ModuleE
     ] {
         let Some(given) = given else { continue };
         let wanted =
-            given.iter().map(|map| rate(option, map, sizes)).collect::<Result<Vec<_>, _>>()?;
+            given.iter().map(|map| rate(option, map, is_bytes)).collect::<Result<Vec<_>, _>>()?;
         desired.add(option, path, Shape::Set, Json::Array(wanted));
     }
     if let Some(requests) = &args.device_requests {
@@ -457,11 +457,13 @@ fn devices(args: &Args, desired: &mut SettingsBuilder<'_>) -> Result<(), ModuleE
     Ok(())
 }
 
-fn rate(option: &str, map: &Map, sizes: bool) -> Result<Json, ModuleError> {
+/// Converts a device rate limit to the format of Docker's API. The rate is a size such as `10M` if
+/// `is_bytes`, otherwise a number of operations.
+fn rate(option: &str, map: &Map, is_bytes: bool) -> Result<Json, ModuleError> {
     let (Some(path), Some(rate)) = (suboption(map, "path"), suboption(map, "rate")) else {
         return Err(ModuleError::failed(format!("{option}: `path` and `rate` are required")));
     };
-    let rate = if sizes {
+    let rate = if is_bytes {
         parse_bytes(option, &text(rate))?
     } else {
         i64::from_value(rate).map_err(|why| ModuleError::failed(format!("{option}: rate {why}")))?
@@ -627,11 +629,11 @@ fn add_storage_options(
                     .flatten()
                     .any(|wanted| wanted["Target"] == mount["Target"])
             };
-            let own = |mount: &&Json| {
+            let is_compared = |mount: &&Json| {
                 is_requested(mount) || !mount["Source"].as_str().is_some_and(is_anonymous_volume)
             };
             setting.existing =
-                setting.existing.as_array().into_iter().flatten().filter(own).cloned().collect();
+                setting.existing.as_array().into_iter().flatten().filter(is_compared).cloned().collect();
         });
     }
     Ok(())
@@ -640,27 +642,27 @@ fn add_storage_options(
 /// Returns a bind as `source:target:mode`, with `~` expanded and `rw` as the default mode.
 fn expand_bind(bind: &str, host: &Host) -> String {
     let mut parts = bind.splitn(3, ':');
-    let (outside, inside) = (parts.next().unwrap_or_default(), parts.next().unwrap_or_default());
-    let outside = if outside.starts_with('~') {
-        host.expand_home(outside).display().to_string()
+    let (source, target) = (parts.next().unwrap_or_default(), parts.next().unwrap_or_default());
+    let source = if source.starts_with('~') {
+        host.expand_home(source).display().to_string()
     } else {
-        outside.to_string()
+        source.to_string()
     };
-    format!("{outside}:{inside}:{}", parts.next().unwrap_or("rw"))
+    format!("{source}:{target}:{}", parts.next().unwrap_or("rw"))
 }
 
 /// Normalises a bind for comparison: modes sorted, `rw` explicit, no trailing slash on the source.
 fn normalize_bind(bind: &str) -> String {
     let mut parts = bind.splitn(3, ':');
-    let (outside, inside) = (parts.next().unwrap_or_default(), parts.next().unwrap_or_default());
+    let (source, target) = (parts.next().unwrap_or_default(), parts.next().unwrap_or_default());
     let mut modes: Vec<&str> =
         parts.next().unwrap_or("rw").split(',').filter(|mode| !mode.is_empty()).collect();
     if !modes.contains(&"ro") && !modes.contains(&"rw") {
         modes.push("rw");
     }
     modes.sort_unstable();
-    let outside = if outside.len() > 1 { outside.trim_end_matches('/') } else { outside };
-    format!("{outside}:{inside}:{}", modes.join(","))
+    let source = if source.len() > 1 { source.trim_end_matches('/') } else { source };
+    format!("{source}:{target}:{}", modes.join(","))
 }
 
 #[cfg(test)]

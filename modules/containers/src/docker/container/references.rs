@@ -26,10 +26,10 @@ pub(super) fn find(
     host: &mut Host,
 ) -> Result<ContainerLookup, ModuleError> {
     let find_planned = |host: &mut Host, name: &str| {
-        host.planned_state("container", name).map(|known| match known {
+        host.planned_state("container", name).map(|planned_state| match planned_state {
             Value::Null => ContainerLookup::Missing,
-            known if known.get("Id").is_some() => ContainerLookup::Exists(known.to_json()),
-            known => ContainerLookup::Planned(known.to_json()),
+            planned_state if planned_state.get("Id").is_some() => ContainerLookup::Exists(planned_state.to_json()),
+            planned_state => ContainerLookup::Planned(planned_state.to_json()),
         })
     };
     if let Some(other) = find_planned(host, name) {

@@ -38,17 +38,17 @@ impl ContainerTask<'_> {
         after: Status,
         host: &mut Host,
     ) -> Result<(String, bool), ModuleError> {
-        let new = new_container_name(&self.args.name);
-        self.remove_leftover(&new, host)?;
+        let new_name = new_container_name(&self.args.name);
+        self.remove_leftover(&new_name, host)?;
         // Create the new container first, so that the old one keeps running if creation fails.
-        let done = self.create(&new, creation, host).and_then(|id| {
+        let result = self.create(&new_name, creation, host).and_then(|id| {
             let started = self.switch_to_new(old, &id, after, host)?;
             Ok((id, started))
         });
-        match done {
-            Ok(done) => {
+        match result {
+            Ok(result) => {
                 self.remove_replaced(old, host);
-                Ok(done)
+                Ok(result)
             }
             Err(why) => Err(self.restore(old, why, host)),
         }
@@ -109,8 +109,8 @@ impl ContainerTask<'_> {
 
     /// Fails if a newly started container exits with an error or enters a restart loop.
     fn watch_startup(&self, id: &str, host: &mut Host) -> Result<(), ModuleError> {
-        let end = Instant::now() + STARTUP_WATCH_TIME;
-        while Instant::now() < end {
+        let deadline = Instant::now() + STARTUP_WATCH_TIME;
+        while Instant::now() < deadline {
             let Some(container) =
                 host.docker_get(&self.engine, &format!("/containers/{id}/json"))?
             else {
@@ -193,24 +193,24 @@ impl ContainerTask<'_> {
         }
     }
 
-    /// Rolls back a failed replacement, and returns the error `why` with a note on whether the
+    /// Rolls back a failed replacement, and returns the error `error` with a note on whether the
     /// rollback worked.
-    fn restore(&self, old: &Json, why: ModuleError, host: &mut Host) -> ModuleError {
-        let ModuleError::Failed(mut failure) = why else { return why };
+    fn restore(&self, old: &Json, error: ModuleError, host: &mut Host) -> ModuleError {
+        let ModuleError::Failed(mut failure) = error else { return error };
         let name = &self.args.name;
         match self.roll_back(old, host) {
             Ok(()) => {
                 host.discard_last_change();
                 failure.message += &format!("; the container {name} is as it was before");
             }
-            Err(other) => {
-                let other = if let ModuleError::Failed(other) = other {
-                    other.message
+            Err(rollback_error) => {
+                let rollback_error = if let ModuleError::Failed(rollback_error) = rollback_error {
+                    rollback_error.message
                 } else {
                     String::new()
                 };
                 failure.message += &format!(
-                    "; the old container, now called {}, could not be restored: {other}",
+                    "; the old container, now called {}, could not be restored: {rollback_error}",
                     old_container_name(name)
                 );
             }
@@ -282,7 +282,7 @@ impl ContainerTask<'_> {
             .require("Error creating container")?
             .json();
         let id = created["Id"].as_str().unwrap_or_default().to_string();
-        networks::NetworkChanges { join: networks, ..networks::NetworkChanges::default() }.apply(
+        networks::NetworkChanges { connect: networks, ..networks::NetworkChanges::default() }.apply(
             &id,
             &self.engine,
             host,

@@ -53,25 +53,25 @@ pub(super) fn converge(given: &Args, host: &mut Host) -> Result<Outcome, ModuleE
     if args.restart_retries.is_some() && args.restart_policy.is_none() {
         return Err(ModuleError::failed("Use of restart_retries requires restart_policy"));
     }
-    let mut job = ContainerTask {
+    let mut task = ContainerTask {
         args: &args,
         engine: args.engine(host)?,
         comparisons: Comparisons::read(&args)?,
     };
-    let container = job.inspect(host)?;
+    let container = task.inspect(host)?;
     // The task may identify the container by its ID or an ID prefix.
     let actual_name = Some(container_name(&container)).filter(|actual_name| {
         !actual_name.is_empty() && *actual_name != old_container_name(&args.name)
     });
     let resolved_args =
         Args { name: actual_name.unwrap_or(&args.name).to_string(), ..args.clone() };
-    job.args = &resolved_args;
+    task.args = &resolved_args;
     host.declare("container", resolved_args.name.as_str(), args.state == State::Absent);
     if args.state == State::Absent {
-        job.remove_with_leftovers(&container, host)?;
+        task.remove_with_leftovers(&container, host)?;
         return Ok(Outcome::new().with("container", Value::Null));
     }
-    job.present(container, host)
+    task.present(container, host)
 }
 
 impl ContainerTask<'_> {
@@ -126,12 +126,12 @@ impl ContainerTask<'_> {
         let differing: Vec<&Setting> =
             desired.iter().filter(|setting| !setting.is_satisfied(&self.comparisons)).collect();
         let image_change = self.image_change(&container, image.as_ref(), host)?;
-        let new = container.is_null();
-        let must_recreate = !new
+        let is_new = container.is_null();
+        let must_recreate = !is_new
             && (args.recreate
                 || image_change.is_some()
                 || differing.iter().any(|setting| !setting.in_place));
-        let reused_container = if new || must_recreate { Json::Null } else { container.clone() };
+        let reused_container = if is_new || must_recreate { Json::Null } else { container.clone() };
         let network_changes = if reused_container.is_null() {
             NetworkChanges::default()
         } else {
@@ -144,18 +144,18 @@ impl ContainerTask<'_> {
         let carried_over =
             CarriedOver::of(args, old, &wanted, mode, &self.comparisons, &self.engine, host)?;
         let mut change = Change::new(
-            if new { Action::Create } else { Action::Update },
+            if is_new { Action::Create } else { Action::Update },
             "container",
             args.name.as_str(),
         );
-        if new {
+        if is_new {
             change = change.field("image", Value::Null, args.image.clone());
         } else if let Some((before, after)) = image_change {
             change = change.field("image", before, after);
         }
         for setting in &differing {
             // For a new container, omit values inherited from the image from the diff.
-            let new_value = if new && matches!(setting.option, "env" | "labels") {
+            let new_value = if is_new && matches!(setting.option, "env" | "labels") {
                 &setting.sent
             } else {
                 &setting.wanted
@@ -166,7 +166,7 @@ impl ContainerTask<'_> {
             );
             change = change.field(
                 setting.option,
-                if new { Value::Null } else { value(&setting.existing) },
+                if is_new { Value::Null } else { value(&setting.existing) },
                 new_value,
             );
         }
@@ -183,7 +183,7 @@ impl ContainerTask<'_> {
         if has_backup_name {
             change = change.field("name", backup_name, args.name.as_str());
         }
-        if new && !wanted.is_empty() {
+        if is_new && !wanted.is_empty() {
             change = change.field(
                 "networks",
                 Value::Null,
@@ -200,7 +200,7 @@ impl ContainerTask<'_> {
         if status != after {
             change = change.field(
                 "state",
-                if new { Value::Null } else { Value::str(status.word()) },
+                if is_new { Value::Null } else { Value::str(status.word()) },
                 after.word(),
             );
         }
@@ -208,7 +208,7 @@ impl ContainerTask<'_> {
             change = change.field("recreated", false, true);
         }
         let restart =
-            args.restart && !new && change.fields.is_empty() && status.is_running_or_paused();
+            args.restart && !is_new && change.fields.is_empty() && status.is_running_or_paused();
         if restart {
             change = change.field("restarted", false, true);
         }
@@ -223,7 +223,7 @@ impl ContainerTask<'_> {
             };
             let planned = predict_inspection(&reused_container, &creation, &context, self, after);
             host.perform_change(change, Value::from_json(&planned), |host| {
-                let (id, started) = if new {
+                let (id, started) = if is_new {
                     let id = self.create(&args.name, &creation, host)?;
                     let started = self.transition(&id, status, after, false, host)?;
                     (id, started)
@@ -249,11 +249,11 @@ impl ContainerTask<'_> {
     }
 
     /// Waits for the container to become healthy if `state: healthy`, then builds the return
-    /// values. `ended` is the exit code and output of a container that was waited for; a non-zero
-    /// code fails the task.
+    /// values. `exit_result` is the exit code and output of a container that was waited for; a
+    /// non-zero code fails the task.
     fn finish(
         &self,
-        ended: Option<(i64, String)>,
+        exit_result: Option<(i64, String)>,
         host: &mut Host,
     ) -> Result<Outcome, ModuleError> {
         if self.args.state == State::Healthy && host.is_live() {
@@ -264,11 +264,11 @@ impl ContainerTask<'_> {
         }
         let mut container = self.inspect(host)?;
         let mut outcome = Outcome::new();
-        if let Some((status, output)) = ended {
+        if let Some((status, output)) = exit_result {
             container["Output"] = json!(output);
             if status != 0 {
                 let failure = Failure::new(if output.is_empty() {
-                    format!("the container ended with status {status}")
+                    format!("the container exited with status {status}")
                 } else {
                     output
                 });
@@ -393,9 +393,9 @@ impl ContainerTask<'_> {
         else {
             return Ok(());
         };
-        let own = json_at(image, "Config.Labels").as_object().cloned().unwrap_or_default();
+        let image_labels = json_at(image, "Config.Labels").as_object().cloned().unwrap_or_default();
         let extra: Vec<String> =
-            own.keys().filter(|key| labels.get(key.as_str()).is_none()).cloned().collect();
+            image_labels.keys().filter(|key| labels.get(key.as_str()).is_none()).cloned().collect();
         if extra.is_empty() {
             return Ok(());
         }
@@ -464,7 +464,7 @@ fn predict_inspection(
     reused_container: &Json,
     creation: &CreationInputs<'_>,
     context: &Context<'_>,
-    job: &ContainerTask<'_>,
+    task: &ContainerTask<'_>,
     after: Status,
 ) -> Json {
     let mut container =
@@ -474,7 +474,7 @@ fn predict_inspection(
         if !planned.is_object() {
             planned = json!({});
         }
-        let is_unchanged = setting.is_satisfied(&job.comparisons) && !reused_container.is_null();
+        let is_unchanged = setting.is_satisfied(&task.comparisons) && !reused_container.is_null();
         planned[setting.path] =
             if is_unchanged { setting.existing.clone() } else { setting.wanted.clone() };
     }
@@ -482,25 +482,25 @@ fn predict_inspection(
     if let Some(image) = creation.image {
         container["Image"] = image["Id"].clone();
     }
-    if let Some(name) = &job.args.image {
+    if let Some(name) = &task.args.image {
         set_at_path(&mut container, "Config.Image", json!(name));
     }
     if reused_container.is_null() {
         container["Mounts"] = predict_mounts(creation, context.image);
-    } else if container_name(reused_container) != job.args.name {
-        container["Name"] = json!(format!("/{}", job.args.name));
+    } else if container_name(reused_container) != task.args.name {
+        container["Name"] = json!(format!("/{}", task.args.name));
     }
     let mode = creation.mode.or(creation.carried_over.mode.as_deref());
     let wanted = &creation.carried_over.networks;
     let mut networks =
         networks::predict_endpoints(wanted, mode.filter(|_| !wanted.is_empty() || mode.is_some()))
             .to_json();
-    if let (Json::Object(own), Json::Object(all)) =
+    if let (Json::Object(existing), Json::Object(predicted)) =
         (json_at(reused_container, "NetworkSettings.Networks"), &mut networks)
     {
-        all.retain(|name, _| own.contains_key(name) || wanted.iter().any(|w| w.name == *name));
-        all.extend(
-            own.iter()
+        predicted.retain(|name, _| existing.contains_key(name) || wanted.iter().any(|w| w.name == *name));
+        predicted.extend(
+            existing.iter()
                 .filter(|(name, _)| !wanted.iter().any(|w| w.name == **name))
                 .map(|(k, v)| (k.clone(), v.clone())),
         );

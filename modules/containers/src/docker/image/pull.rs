@@ -70,8 +70,8 @@ pub(crate) enum Policy {
     Never,
     /// Pull if the image is missing.
     Missing,
-    /// Pull if the registry has a different image. With `assume_newer`, a plan that cannot query the
-    /// registry predicts a pull.
+    /// Pull if the registry has a different image. With `assume_newer`, a plan that cannot query
+    /// the registry predicts a pull.
     Always { assume_newer: bool },
 }
 
@@ -82,11 +82,11 @@ pub(crate) fn find(
     engine: &Engine,
     host: &mut Host,
 ) -> Result<Option<Json>, ModuleError> {
-    if let Some(known) = host.planned_state("image", name) {
-        return Ok(match known {
+    if let Some(planned_state) = host.planned_state("image", name) {
+        return Ok(match planned_state {
             Value::Null => None,
             Value::Unknown(_) => Some(Json::Null),
-            known => Some(known.to_json()),
+            planned_state => Some(planned_state.to_json()),
         });
     }
     host.docker_get(

@@ -36,13 +36,13 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
     } else {
         image_name(repository, tag.unwrap_or(&args.tag))
     };
-    let full = |other: &String| {
-        let (base, tag) = split_image_name(other);
+    let with_tag = |new_name: &String| {
+        let (base, tag) = split_image_name(new_name);
         image_name(base, tag.unwrap_or(&args.tag))
     };
-    let others: Vec<String> = args.repository.iter().map(full).collect();
+    let new_names: Vec<String> = args.repository.iter().map(with_tag).collect();
     let (image, tagged) =
-        image::tag_all(&name, &others, args.existing_images == Existing::Overwrite, &engine, host)?;
+        image::tag_all(&name, &new_names, args.existing_images == Existing::Overwrite, &engine, host)?;
     let outcome = Outcome::new().with("tagged_images", tagged);
     Ok(match image {
         Some(image) => outcome.with("image", value(&image)),

@@ -63,13 +63,13 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
             },
         );
     }
-    let all = if args.containers_all { "&all=1" } else { "" };
+    let all_parameter = if args.containers_all { "&all=1" } else { "" };
     for (name, wanted, filters, extra_query, keys) in [
         (
             "containers",
             args.containers,
             &args.containers_filters,
-            all,
+            all_parameter,
             &["Id", "Image", "Command", "Created", "Status", "Ports", "Names"][..],
         ),
         (
@@ -91,23 +91,23 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
         if !wanted {
             continue;
         }
-        let folder = if matches!(name, "networks" | "volumes") {
+        let endpoint = if matches!(name, "networks" | "volumes") {
             name.to_string()
         } else {
             format!("{name}/json")
         };
         let path = format!(
-            "/{folder}?filters={}{extra_query}",
+            "/{endpoint}?filters={}{extra_query}",
             escaped(&filters_parameter(filters.as_ref()).to_string())
         );
         let answer = host.docker_get(&engine, &path)?.unwrap_or_default();
         let list = if name == "volumes" { &answer["Volumes"] } else { &answer };
-        let shown = list
+        let entries = list
             .as_array()
             .into_iter()
             .flatten()
             .map(|item| if args.verbose_output { value(item) } else { pick_keys(item, keys) });
-        outcome = outcome.with(name, Value::list(shown));
+        outcome = outcome.with(name, Value::list(entries));
     }
     Ok(outcome)
 }

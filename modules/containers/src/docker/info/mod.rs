@@ -11,23 +11,23 @@ pub use ::host::Host;
 use ::host::clients::docker::{Engine, escaped};
 use protocol::outcome::{ModuleError, Outcome};
 
-/// Inspects `/FOLDER/NAME` plus `tail` and builds an info module's result: `exists`, and the data
-/// under the key `kind`. The data is unknown if this plan creates or changes the object.
+/// Inspects `/COLLECTION/NAME` plus `suffix` and builds an info module's result: `exists`, and the
+/// data under the key `kind`. The data is unknown if this plan creates or changes the object.
 fn inspect_object(
     kind: &str,
-    folder: &str,
+    collection: &str,
     name: &str,
-    tail: &str,
+    suffix: &str,
     engine: &Engine,
     host: &mut Host,
 ) -> Result<Outcome, ModuleError> {
-    if let Some(known) = host.planned_state(kind, name) {
+    if let Some(planned_state) = host.planned_state(kind, name) {
         // The result of this plan's change is known only after apply.
-        let exists = !matches!(known, protocol::value::Value::Null);
+        let exists = !matches!(planned_state, protocol::value::Value::Null);
         let outcome = Outcome::new().with("exists", exists);
-        return Ok(if exists { outcome.with_unknown(kind) } else { outcome.with(kind, known) });
+        return Ok(if exists { outcome.with_unknown(kind) } else { outcome.with(kind, planned_state) });
     }
-    let inspection = host.docker_get(engine, &format!("/{folder}/{}{tail}", escaped(name)))?;
+    let inspection = host.docker_get(engine, &format!("/{collection}/{}{suffix}", escaped(name)))?;
     Ok(Outcome::new()
         .with("exists", inspection.is_some())
         .with(kind, value(&inspection.unwrap_or_default())))

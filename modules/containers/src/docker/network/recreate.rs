@@ -55,11 +55,11 @@ fn is_within(address: &str, subnet: &str) -> bool {
     let Some((base, bits)) = subnet.split_once('/') else { return false };
     let Ok(bits) = bits.parse::<u32>() else { return false };
     match (address.parse(), base.parse()) {
-        (Ok(IpAddr::V4(one)), Ok(IpAddr::V4(other))) => {
-            (one.to_bits() ^ other.to_bits()).leading_zeros() >= bits.min(32)
+        (Ok(IpAddr::V4(ip)), Ok(IpAddr::V4(network))) => {
+            (ip.to_bits() ^ network.to_bits()).leading_zeros() >= bits.min(32)
         }
-        (Ok(IpAddr::V6(one)), Ok(IpAddr::V6(other))) => {
-            (one.to_bits() ^ other.to_bits()).leading_zeros() >= bits.min(128)
+        (Ok(IpAddr::V6(ip)), Ok(IpAddr::V6(network))) => {
+            (ip.to_bits() ^ network.to_bits()).leading_zeros() >= bits.min(128)
         }
         _ => false,
     }
@@ -78,7 +78,7 @@ pub(super) fn members(
         .docker_get(engine, &format!("/containers/json?all=1&filters={filter}"))?
         .unwrap_or_default();
     let mut members = Vec::new();
-    for id in list.as_array().into_iter().flatten().filter_map(|one| one["Id"].as_str()) {
+    for id in list.as_array().into_iter().flatten().filter_map(|entry| entry["Id"].as_str()) {
         let Some(container) = host.docker_get(engine, &format!("/containers/{id}/json"))? else {
             continue;
         };
@@ -222,24 +222,24 @@ pub(super) fn replace(
     host: &mut Host,
 ) -> Result<(), ModuleError> {
     let name = body["Name"].as_str().unwrap_or_default();
-    let done = remove(name, members, engine, host)
+    let result = remove(name, members, engine, host)
         .and_then(|()| create_network(body, engine, host))
         .and_then(|()| {
             joining.iter().try_for_each(|(container_ref, endpoint)| {
                 connect(name, container_ref, endpoint, engine, host)
             })
         });
-    let Err(ModuleError::Failed(mut failure)) = done else { return done };
+    let Err(ModuleError::Failed(mut failure)) = result else { return result };
     match restore(old, members, engine, host) {
         Ok(()) => {
             host.discard_last_change();
             failure.message += &format!("; the network {name} is as it was before");
         }
-        Err(ModuleError::Failed(other)) => {
+        Err(ModuleError::Failed(restore_error)) => {
             failure.message +=
-                &format!("; the old network could not be restored: {}", other.message)
+                &format!("; the old network could not be restored: {}", restore_error.message)
         }
-        Err(other) => return Err(other),
+        Err(restore_error) => return Err(restore_error),
     }
     Err(ModuleError::Failed(failure))
 }

@@ -20,13 +20,13 @@ pub(super) struct Filters {
 }
 
 impl Filters {
-    /// Parses the filter option named `option`, rejecting filters not in `known`. `minutes_east` is
-    /// the UTC offset for dates without a zone.
+    /// Parses the filter option named `option`, rejecting filters not in `known`.
+    /// `utc_offset_minutes` is the UTC offset for dates without a zone.
     pub(super) fn read(
         option: &str,
         given: Option<&Map>,
         known: &[&str],
-        minutes_east: i64,
+        utc_offset_minutes: i64,
     ) -> Result<Filters, ModuleError> {
         let mut filters = Filters::default();
         for (name, value) in given.into_iter().flatten() {
@@ -54,7 +54,7 @@ impl Filters {
                 match name.as_str() {
                     "until" => {
                         filters.until = Some(
-                            parse_timestamp(text, minutes_east)
+                            parse_timestamp(text, utc_offset_minutes)
                                 .ok_or_else(|| invalid_value(text))?,
                         )
                     }
@@ -87,7 +87,7 @@ impl Filters {
 
 /// Parses a time as Docker does, into seconds since 1970: a duration before now, a Unix timestamp,
 /// or a date with optional time and zone.
-fn parse_timestamp(text: &str, minutes_east: i64) -> Option<f64> {
+fn parse_timestamp(text: &str, utc_offset_minutes: i64) -> Option<f64> {
     if let Ok(seconds) = text.parse() {
         return Some(seconds);
     }
@@ -107,7 +107,7 @@ fn parse_timestamp(text: &str, minutes_east: i64) -> Option<f64> {
         rest = &time[end..];
     }
     let offset_minutes = match rest.split_at_checked(1) {
-        None => minutes_east,
+        None => utc_offset_minutes,
         Some(("Z", "")) => 0,
         Some((sign @ ("+" | "-"), zone)) => {
             let (hours, minutes) = zone.split_once(':')?;

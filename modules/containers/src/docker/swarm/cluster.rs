@@ -89,8 +89,8 @@ module! {
 fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
     let engine = args.engine(host)?;
     let state = match host.planned_state("swarm", "swarm") {
-        Some(known) if known.as_str() == Some(PLANNED_JOIN_STATE) => "active".to_string(),
-        Some(known) => known.to_string(),
+        Some(planned_state) if planned_state.as_str() == Some(PLANNED_JOIN_STATE) => "active".to_string(),
+        Some(planned_state) => planned_state.to_string(),
         None => local_node_state(&engine, host)?,
     };
     match args.state {
@@ -321,6 +321,8 @@ fn facts(outcome: Outcome, engine: &Engine, host: &mut Host) -> Result<Outcome, 
     Ok(outcome.with("swarm_facts", with_secret_fields(&facts, &SECRET_FIELDS)))
 }
 
+/// Handles `state: join`: joins the swarm and waits until the node is active. `state` is the node's
+/// current swarm state.
 fn join(
     args: &Args,
     state: &str,
@@ -331,13 +333,13 @@ fn join(
         return Ok(Outcome::new()
             .with("actions", vec!["This node is already part of a swarm.".to_string()]));
     }
-    let (Some(token), Some(others)) = (&args.join_token, &args.remote_addrs) else {
+    let (Some(token), Some(managers)) = (&args.join_token, &args.remote_addrs) else {
         return Err(ModuleError::failed(
             "state is join but all of the following are missing: remote_addrs, join_token",
         ));
     };
     let mut body =
-        json!({"ListenAddr": args.listen_addr, "RemoteAddrs": others, "JoinToken": token});
+        json!({"ListenAddr": args.listen_addr, "RemoteAddrs": managers, "JoinToken": token});
     for (key, given) in
         [("AdvertiseAddr", &args.advertise_addr), ("DataPathAddr", &args.data_path_addr)]
     {
@@ -347,7 +349,7 @@ fn join(
     }
     let change = Change::new(Action::Update, "swarm", "swarm")
         .field("state", state, "active")
-        .field("managers", Value::Null, others.clone());
+        .field("managers", Value::Null, managers.clone());
     host.perform_change(change, Value::str(PLANNED_JOIN_STATE), |host| {
         let call =
             Call { patience: Some(Duration::from_secs(120)), ..Call::post("/swarm/join", &body) };
@@ -367,6 +369,8 @@ fn join(
     Ok(Outcome::new().with("actions", vec!["New node is added to swarm cluster".to_string()]))
 }
 
+/// Handles `state: absent`: makes the node leave its swarm. `state` is the node's current swarm
+/// state.
 fn leave(
     args: &Args,
     state: &str,
@@ -401,7 +405,7 @@ fn remove(args: &Args, engine: &Engine, host: &mut Host) -> Result<Outcome, Modu
     };
     let path = format!("/nodes/{}", escaped(id));
     let existing = match host.planned_state("swarm node", id) {
-        Some(known) => Some(known.to_json()).filter(|node| !node.is_null()),
+        Some(planned_state) => Some(planned_state.to_json()).filter(|node| !node.is_null()),
         None => host.docker_get(engine, &path)?,
     };
     if existing.is_none() {

@@ -1,7 +1,7 @@
 //! The `docker_config` module: manages swarm configs.
 
 use crate::arguments;
-use crate::docker::swarm::secrets_and_configs::{Wanted, converge as keep};
+use crate::docker::swarm::secrets_and_configs::{Wanted, converge as converge_object};
 use contract::module;
 use host::Host;
 use protocol::choices;
@@ -56,8 +56,8 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
         labels: args.labels.as_ref(),
         force: args.force,
         rolling: args.rolling_versions,
-        keep: args.versions_to_keep,
+        versions_to_keep: args.versions_to_keep,
         template: args.template_driver.map(|t| t.word()),
     };
-    keep(&wanted, &engine, host)
+    converge_object(&wanted, &engine, host)
 }

@@ -108,31 +108,31 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
         .iter()
         .fold(Outcome::new(), |outcome, (name, is_set)| outcome.with(name, *is_set))
         .with("swarm_facts", with_secret_fields(&swarm, &SECRET_FIELDS));
-    for (what, wanted, filters) in [
+    for (collection, wanted, filters) in [
         ("nodes", args.nodes, &args.nodes_filters),
         ("services", args.services, &args.services_filters),
         ("tasks", args.tasks, &args.tasks_filters),
     ] {
         if wanted {
             let path = format!(
-                "/{what}?filters={}",
+                "/{collection}?filters={}",
                 escaped(&filters_parameter(filters.as_ref()).to_string())
             );
             let list = host.docker_get(&engine, &path)?.unwrap_or_default();
-            let hosts = if args.verbose_output || what == "nodes" {
+            let hosts = if args.verbose_output || collection == "nodes" {
                 Json::Null
             } else {
                 host.docker_get(&engine, "/nodes")?.unwrap_or_default()
             };
-            let shown = |item: &Json| {
+            let describe = |item: &Json| {
                 if args.verbose_output {
                     value(item)
                 } else {
-                    value(&summarize(what, item, &hosts))
+                    value(&summarize(collection, item, &hosts))
                 }
             };
             outcome =
-                outcome.with(what, Value::list(list.as_array().into_iter().flatten().map(shown)));
+                outcome.with(collection, Value::list(list.as_array().into_iter().flatten().map(describe)));
         }
     }
     if args.unlock_key {
@@ -142,11 +142,11 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
     Ok(outcome)
 }
 
-/// Summarises a node, service or task in the columns that Docker's CLI lists. `what` is `nodes`,
-/// `services` or `tasks`.
-fn summarize(what: &str, item: &Json, nodes: &Json) -> Json {
+/// Summarises a node, service or task in the columns that Docker's CLI lists. `collection` is
+/// `nodes`, `services` or `tasks`.
+fn summarize(collection: &str, item: &Json, nodes: &Json) -> Json {
     let nodes = nodes.as_array().map_or(&[][..], Vec::as_slice);
-    match what {
+    match collection {
         "nodes" => json!({
             "ID": item["ID"],
             "Hostname": json_at(item, "Description.Hostname"),

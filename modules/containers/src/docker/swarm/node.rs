@@ -50,7 +50,7 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
     let key = args.hostname.as_str();
     if matches!(host.planned_state("swarm", "swarm"), Some(Value::Str(state)) if state.as_ref() == "active")
     {
-        return Err(ModuleError::Unknown(format!("the node {key}: the swarm comes first")));
+        return Err(ModuleError::Unknown(format!("the node {key}, whose swarm this plan creates or changes")));
     }
     let nodes = host.docker_get(&engine, "/nodes")?.unwrap_or_default();
     let found = find_nodes(key, nodes.as_array().map_or(&[], Vec::as_slice));
@@ -63,7 +63,7 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
         return Err(host.defer_failure(Failure::new(message)));
     };
     let before = match host.planned_state("swarm node", key) {
-        Some(known) => known.to_json(),
+        Some(planned_state) => planned_state.to_json(),
         None => node["Spec"].clone(),
     };
     let mut after = before.clone();

@@ -1,7 +1,7 @@
 //! The `docker_secret` module: manages swarm secrets.
 
 use crate::arguments;
-use crate::docker::swarm::secrets_and_configs::{Wanted, converge as keep};
+use crate::docker::swarm::secrets_and_configs::{Wanted, converge as converge_object};
 use contract::module;
 use host::Host;
 use protocol::choices;
@@ -54,10 +54,10 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
         labels: args.labels.as_ref(),
         force: args.force,
         rolling: args.rolling_versions,
-        keep: args.versions_to_keep,
+        versions_to_keep: args.versions_to_keep,
         template: None,
     };
-    keep(&wanted, &engine, host)
+    converge_object(&wanted, &engine, host)
 }
 
 #[cfg(test)]

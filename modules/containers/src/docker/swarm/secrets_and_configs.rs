@@ -25,7 +25,7 @@ pub(super) struct Wanted<'a> {
     pub(super) labels: Option<&'a Map>,
     pub(super) force: bool,
     pub(super) rolling: bool,
-    pub(super) keep: i64,
+    pub(super) versions_to_keep: i64,
     pub(super) template: Option<&'a str>,
 }
 
@@ -43,14 +43,16 @@ struct Existing {
 const DIGEST_LABEL: &str = "ansible_key";
 const VERSION_LABEL: &str = "ansible_version";
 
+/// Creates, replaces or removes a secret or config. A change of content is detected by the digest
+/// in its label.
 pub(super) fn converge(
     wanted: &Wanted<'_>,
     engine: &Engine,
     host: &mut Host,
 ) -> Result<Outcome, ModuleError> {
     let Wanted { kind, name, .. } = wanted;
-    let memory = format!("swarm {kind}");
-    if let Some(known) = host.planned_state(&memory, name) {
+    let resource_kind = format!("swarm {kind}");
+    if let Some(known) = host.planned_state(&resource_kind, name) {
         // An earlier task in the plan handled it, so only different content is a change.
         let digest = content(wanted, host)?.map(|c| digest(&c));
         let is_up_to_date = if wanted.present {
@@ -61,7 +63,7 @@ pub(super) fn converge(
         if !is_up_to_date {
             let change = Change::new(
                 if wanted.present { Action::Update } else { Action::Delete },
-                &memory,
+                &resource_kind,
                 *name,
             );
             host.perform_change(
@@ -90,7 +92,7 @@ pub(super) fn converge(
     if !wanted.present {
         if !existing.is_empty() {
             let change =
-                Change::new(Action::Delete, &memory, *name).field("state", "present", Value::Null);
+                Change::new(Action::Delete, &resource_kind, *name).field("state", "present", Value::Null);
             host.perform_change(change, Value::Null, |host| {
                 existing.iter().try_for_each(|object| remove(object, host))
             })?;
@@ -107,13 +109,13 @@ pub(super) fn converge(
         wanted.labels.map(to_string_map).and_then(|l| l.as_object().cloned()).unwrap_or_default();
     let newest = existing.last();
     let same = newest.is_some_and(|object| {
-        let labelled = object.labels.get(DIGEST_LABEL).and_then(Json::as_str);
-        labelled.is_none_or(|known| known == digest)
+        let digest_label = object.labels.get(DIGEST_LABEL).and_then(Json::as_str);
+        digest_label.is_none_or(|known| known == digest)
             && given.iter().all(|(k, v)| object.labels.get(k) == Some(v))
             && !wanted.force
     });
-    let outcome = |id: &str, full: &str| {
-        Outcome::new().with(&format!("{kind}_id"), id).with(&format!("{kind}_name"), full)
+    let outcome = |id: &str, full_name: &str| {
+        Outcome::new().with(&format!("{kind}_id"), id).with(&format!("{kind}_name"), full_name)
     };
     if let Some(object) = newest.filter(|_| same) {
         if !object.labels.contains_key(DIGEST_LABEL)
@@ -127,20 +129,20 @@ pub(super) fn converge(
         return Ok(outcome(&object.id, &object.name));
     }
     let version = existing.iter().map(|object| object.version).max().unwrap_or(0) + 1;
-    let full = if wanted.rolling { format!("{name}_v{version}") } else { name.to_string() };
+    let full_name = if wanted.rolling { format!("{name}_v{version}") } else { name.to_string() };
     let mut labels = given;
     labels.insert(DIGEST_LABEL.into(), json!(digest));
     if wanted.rolling {
         labels.insert(VERSION_LABEL.into(), json!(version.to_string()));
     }
-    let mut body = json!({"Name": full, "Data": STANDARD.encode(&content), "Labels": labels});
+    let mut body = json!({"Name": full_name, "Data": STANDARD.encode(&content), "Labels": labels});
     if let Some(driver) = wanted.template {
         body["Templating"] = json!({"Name": driver});
     }
     let before =
         newest.and_then(|object| object.labels.get(DIGEST_LABEL)).map_or(Value::Null, value);
     let change =
-        Change::new(if newest.is_some() { Action::Update } else { Action::Create }, &memory, *name)
+        Change::new(if newest.is_some() { Action::Update } else { Action::Create }, &resource_kind, *name)
             .field("sha224", before, digest.as_str());
     let mut id = String::new();
     host.perform_change(change, Value::str(&digest), |host| {
@@ -149,8 +151,8 @@ pub(super) fn converge(
             // The old object must be deleted to free its name, and a secret cannot be restored. So
             // first check under a temporary name that the new one can be created.
             let trial = Existing {
-                id: create(kind, &with_name(&body, &trial_name(&full)), engine, host)?,
-                name: trial_name(&full),
+                id: create(kind, &with_name(&body, &trial_name(&full_name)), engine, host)?,
+                name: trial_name(&full_name),
                 ..Existing::default()
             };
             remove(&trial, host)?;
@@ -160,8 +162,8 @@ pub(super) fn converge(
             .map_err(|why| restore_old(why, kind, &old, engine, host))?;
         // Versions that a service still uses cannot be deleted and are kept.
         let excess_count =
-            existing.len().saturating_sub(usize::try_from(wanted.keep.max(1) - 1).unwrap_or(0));
-        if wanted.rolling && wanted.keep >= 0 {
+            existing.len().saturating_sub(usize::try_from(wanted.versions_to_keep.max(1) - 1).unwrap_or(0));
+        if wanted.rolling && wanted.versions_to_keep >= 0 {
             for object in existing.iter().take(excess_count) {
                 host.docker_modify(
                     engine,
@@ -172,9 +174,9 @@ pub(super) fn converge(
         Ok(())
     })?;
     Ok(if id.is_empty() {
-        Outcome::new().with_unknown(&format!("{kind}_id")).with(&format!("{kind}_name"), full)
+        Outcome::new().with_unknown(&format!("{kind}_id")).with(&format!("{kind}_name"), full_name)
     } else {
-        outcome(&id, &full)
+        outcome(&id, &full_name)
     })
 }
 
@@ -217,15 +219,15 @@ fn restore_old(
     host: &mut Host,
 ) -> ModuleError {
     let ModuleError::Failed(mut failure) = why else { return why };
-    for one in old {
-        let body = one
+    for object in old {
+        let body = object
             .data
             .as_ref()
-            .map(|data| json!({"Name": one.name, "Data": data, "Labels": one.labels}));
+            .map(|data| json!({"Name": object.name, "Data": data, "Labels": object.labels}));
         let is_restored = body.is_some_and(|body| create(kind, &body, engine, host).is_ok());
         failure.message += &format!(
             "; the {kind} {} {}",
-            one.name,
+            object.name,
             if is_restored { "is as it was before" } else { "is gone" }
         );
     }
@@ -288,25 +290,25 @@ fn list(
         .as_array()
         .into_iter()
         .flatten()
-        .map(|one| Existing {
-            id: one["ID"].as_str().unwrap_or_default().to_string(),
-            name: json_at(one, "Spec.Name").as_str().unwrap_or_default().to_string(),
-            version: json_at(one, "Spec.Labels.ansible_version")
+        .map(|object| Existing {
+            id: object["ID"].as_str().unwrap_or_default().to_string(),
+            name: json_at(object, "Spec.Name").as_str().unwrap_or_default().to_string(),
+            version: json_at(object, "Spec.Labels.ansible_version")
                 .as_str()
                 .and_then(|v| v.parse().ok())
                 .unwrap_or(0),
-            labels: json_at(one, "Spec.Labels").as_object().cloned().unwrap_or_default(),
-            data: json_at(one, "Spec.Data").as_str().map(str::to_string),
+            labels: json_at(object, "Spec.Labels").as_object().cloned().unwrap_or_default(),
+            data: json_at(object, "Spec.Data").as_str().map(str::to_string),
         })
-        .filter(|one| match wanted.rolling {
-            true => one
+        .filter(|object| match wanted.rolling {
+            true => object
                 .name
                 .strip_prefix(wanted.name)
                 .and_then(|rest| rest.strip_prefix("_v"))
                 .is_some_and(|v| v.parse::<i64>().is_ok()),
-            false => one.name == wanted.name,
+            false => object.name == wanted.name,
         })
         .collect();
-    all.sort_by_key(|one| one.version);
+    all.sort_by_key(|object| object.version);
     Ok(all)
 }

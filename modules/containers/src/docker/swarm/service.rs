@@ -300,14 +300,14 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
             "state is present but all of the following are missing: image",
         ));
     }
-    let parts = spec::wanted_options(args, &engine, host)?;
+    let options = spec::wanted_options(args, &engine, host)?;
     let current_spec = &existing["Spec"];
     let planned = &existing["Planned"];
-    let shown = |part: &ServiceOption| {
-        planned.get(part.path).cloned().unwrap_or_else(|| part.read(current_spec))
+    let current_value = |option: &ServiceOption| {
+        planned.get(option.path).cloned().unwrap_or_else(|| option.read(current_spec))
     };
-    let differing = parts.iter().filter(|part| {
-        existing.is_null() || !satisfies(part.shape, part.strictness(), &part.wanted, &shown(part))
+    let differing = options.iter().filter(|option| {
+        existing.is_null() || !satisfies(option.shape, option.strictness(), &option.wanted, &current_value(option))
     });
     let mode = mode_of(current_spec);
     let must_recreate = !existing.is_null() && mode != args.mode.word();
@@ -316,9 +316,9 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
         "swarm service",
         key,
     );
-    for part in differing {
-        let before = if existing.is_null() { Value::Null } else { value(&shown(part)) };
-        change = change.field(part.name, before, value(&part.wanted));
+    for option in differing {
+        let before = if existing.is_null() { Value::Null } else { value(&current_value(option)) };
+        change = change.field(option.name, before, value(&option.wanted));
     }
     if must_recreate {
         change = change.field("mode", mode, args.mode.word());
@@ -336,12 +336,12 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
         _ if args.mode == Mode::Global => Json::Null,
         _ => json!(if args.replicas < 0 { 1 } else { args.replicas }),
     };
-    let service = value(&describe_service(&parts, args.mode.word(), &replicas));
+    let service = value(&describe_service(&options, args.mode.word(), &replicas));
     if change.fields.is_empty() {
         return Ok(answer(changes, false, service));
     }
     // An update resets the options that the task omits to their defaults.
-    for (name, actual) in omitted_options(&parts, current_spec) {
+    for (name, actual) in omitted_options(&options, current_spec) {
         change = change.field(name, value(&actual), Value::Null);
     }
     if must_recreate {
@@ -356,13 +356,13 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
             json!({"ReplicatedJob": {"TotalCompletions": replicas, "MaxConcurrent": replicas}})
         }
     };
-    for part in &parts {
-        spec::set_at_path(&mut wanted, part.path, part.wanted.clone());
+    for option in &options {
+        spec::set_at_path(&mut wanted, option.path, option.wanted.clone());
     }
     let count = json_at(current_spec, "TaskTemplate.ForceUpdate").as_i64().unwrap_or(0)
         + i64::from(args.force_update);
     spec::set_at_path(&mut wanted, "TaskTemplate.ForceUpdate", json!(count));
-    let planned_state = json!({"ID": "", "Spec": wanted, "Planned": parts.iter().map(|p| (p.path.to_string(), p.wanted.clone())).collect::<serde_json::Map<_, _>>()});
+    let planned_state = json!({"ID": "", "Spec": wanted, "Planned": options.iter().map(|p| (p.path.to_string(), p.wanted.clone())).collect::<serde_json::Map<_, _>>()});
     host.perform_change(change, Value::from_json(&planned_state), |host| {
         let path = if existing.is_null() || must_recreate {
             if must_recreate {
@@ -408,13 +408,13 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
             host.warn(format!("Docker warning: {}", warning.as_str().unwrap_or_default()));
         }
         let after = find_service(key, &engine, host)?;
-        match parts.iter().find(|part| {
-            !satisfies(part.shape, part.strictness(), &part.wanted, &part.read(&after["Spec"]))
+        match options.iter().find(|option| {
+            !satisfies(option.shape, option.strictness(), &option.wanted, &option.read(&after["Spec"]))
         }) {
-            Some(part) => Err(Failure::new(format!(
+            Some(option) => Err(Failure::new(format!(
                 "the service {key} did not converge: its {} is {}",
-                part.name,
-                part.read(&after["Spec"])
+                option.name,
+                option.read(&after["Spec"])
             ))
             .into()),
             None => Ok(()),

@@ -82,11 +82,11 @@ pub(super) fn spec_path_and_shape(name: &str) -> (&'static str, Shape) {
 /// Returns the non-default options that the service has but the task omits, with their values: an
 /// update drops them.
 pub(super) fn omitted_options(given: &[ServiceOption], spec: &Json) -> Vec<(&'static str, Json)> {
-    let others = SERVICE_OPTIONS
+    let omitted = SERVICE_OPTIONS
         .iter()
-        .filter(|(name, ..)| *name != "replicas" && given.iter().all(|part| part.name != *name));
-    let set = others.map(|(name, path, _)| (*name, json_at(spec, path).clone()));
-    set.filter(|(name, actual)| !same(actual, &Json::Null) && *actual != default_value(name))
+        .filter(|(name, ..)| *name != "replicas" && given.iter().all(|option| option.name != *name));
+    let values = omitted.map(|(name, path, _)| (*name, json_at(spec, path).clone()));
+    values.filter(|(name, actual)| !same(actual, &Json::Null) && *actual != default_value(name))
         .collect()
 }
 
@@ -109,8 +109,8 @@ fn default_value(name: &str) -> Json {
 
 /// Builds the return value `swarm_service`: every option as the task wants it, null where not
 /// given.
-pub(super) fn describe_service(parts: &[ServiceOption], mode: &str, replicas: &Json) -> Json {
-    let wanted = |name: &str| parts.iter().find(|part| part.name == name).map(|part| &part.wanted);
+pub(super) fn describe_service(options: &[ServiceOption], mode: &str, replicas: &Json) -> Json {
+    let wanted = |name: &str| options.iter().find(|option| option.name == name).map(|option| &option.wanted);
     let mut out: serde_json::Map<String, Json> = SERVICE_OPTIONS
         .iter()
         .map(|(name, ..)| {
@@ -132,7 +132,7 @@ fn to_task_form(name: &str, wanted: &Json) -> Json {
     let pick_fields = |from: &Json, names: &[(&str, &str)]| {
         names.iter().map(|(name, path)| (name.to_string(), json_at(from, path).clone())).collect()
     };
-    let each = |names: &[(&str, &str)]| {
+    let convert_each = |names: &[(&str, &str)]| {
         wanted
             .as_array()
             .into_iter()
@@ -140,11 +140,11 @@ fn to_task_form(name: &str, wanted: &Json) -> Json {
             .map(|item| pick_fields(item, names))
             .collect::<Json>()
     };
-    let given = |mut all: Json| {
+    let without_nulls = |mut all: Json| {
         all.as_object_mut().into_iter().for_each(|all| all.retain(|_, value| !value.is_null()));
         all
     };
-    let settings = |names: &[(&str, &str)]| given(pick_fields(wanted, names));
+    let settings = |names: &[(&str, &str)]| without_nulls(pick_fields(wanted, names));
     match name {
         "limit_cpu" | "reserve_cpu" => json!(wanted.as_f64().map(|share| share / 1e9)),
         "hosts" => {
@@ -156,7 +156,7 @@ fn to_task_form(name: &str, wanted: &Json) -> Json {
                 .filter_map(|line| line.split_once(' '));
             lines.map(|(address, name)| (name.to_string(), json!(address))).collect()
         }
-        "publish" => each(&[
+        "publish" => convert_each(&[
             ("protocol", "Protocol"),
             ("mode", "PublishMode"),
             ("published_port", "PublishedPort"),
@@ -168,10 +168,10 @@ fn to_task_form(name: &str, wanted: &Json) -> Json {
                 .as_array()
                 .into_iter()
                 .flatten()
-                .map(|network| given(pick_fields(network, &names)))
+                .map(|network| without_nulls(pick_fields(network, &names)))
                 .collect()
         }
-        "configs" => each(&[
+        "configs" => convert_each(&[
             ("config_id", "ConfigID"),
             ("config_name", "ConfigName"),
             ("filename", "File.Name"),
@@ -179,7 +179,7 @@ fn to_task_form(name: &str, wanted: &Json) -> Json {
             ("gid", "File.GID"),
             ("mode", "File.Mode"),
         ]),
-        "secrets" => each(&[
+        "secrets" => convert_each(&[
             ("secret_id", "SecretID"),
             ("secret_name", "SecretName"),
             ("filename", "File.Name"),
@@ -188,7 +188,7 @@ fn to_task_form(name: &str, wanted: &Json) -> Json {
             ("mode", "File.Mode"),
         ]),
         "mounts" => {
-            let mut all = each(&[
+            let mut all = convert_each(&[
                 ("type", "Type"),
                 ("source", "Source"),
                 ("target", "Target"),
@@ -213,7 +213,7 @@ fn to_task_form(name: &str, wanted: &Json) -> Json {
             }
             all
         }
-        "placement_preferences" => each(&[("spread", "Spread.SpreadDescriptor")]),
+        "placement_preferences" => convert_each(&[("spread", "Spread.SpreadDescriptor")]),
         "healthcheck" => settings(&[
             ("test", "Test"),
             ("interval", "Interval"),
@@ -237,14 +237,14 @@ mod tests {
 
     #[test]
     fn parts_are_reported_as_options() {
-        let parts = [
+        let options = [
             part("image", json!("web:1")),
             part("limit_cpu", json!(500_000_000)),
             part("hosts", json!(["10.0.0.1 one"])),
             part("publish", json!([{"TargetPort": 80, "Protocol": "tcp", "PublishMode": "host"}])),
             part("healthcheck", json!({"Test": ["CMD", "true"], "Retries": 3})),
         ];
-        let describe_service = describe_service(&parts, "replicated", &json!(2));
+        let describe_service = describe_service(&options, "replicated", &json!(2));
         for (name, wanted) in [
             ("image", json!("web:1")),
             ("limit_cpu", json!(0.5)),

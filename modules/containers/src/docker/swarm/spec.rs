@@ -15,7 +15,7 @@ use serde_json::{Value as Json, json};
 
 /// One service option that the task sets.
 pub(super) struct ServiceOption {
-    /// The option's name in `service_info::PARTS`.
+    /// The option's name in `service_info::SERVICE_OPTIONS`.
     pub(super) name: &'static str,
     /// The path in the service's spec.
     pub(super) path: &'static str,
@@ -78,7 +78,7 @@ pub(super) fn wanted_options(
     engine: &Engine,
     host: &mut Host,
 ) -> Result<Vec<ServiceOption>, ModuleError> {
-    let mut parts = ServiceOptions(Vec::new());
+    let mut options = ServiceOptions(Vec::new());
     let string_json = |given: &Option<String>| given.as_ref().map(|t| json!(t));
     let list_json = |given: &Option<Vec<String>>| given.as_ref().map(|t| json!(t));
     let image = args
@@ -86,7 +86,7 @@ pub(super) fn wanted_options(
         .as_ref()
         .map(|name| image(name, args.resolve_image, engine, host))
         .transpose()?;
-    parts.add("image", image.map(|i| json!(i)));
+    options.add("image", image.map(|i| json!(i)));
     let command = match args.command.as_ref().map(Value::reveal) {
         None | Some(Value::Null) => None,
         Some(Value::List(words)) => Some(words.iter().map(text).collect::<Vec<_>>()),
@@ -95,23 +95,23 @@ pub(super) fn wanted_options(
                 .map_err(|why| ModuleError::failed(format!("command: {why}")))?,
         ),
     };
-    parts.add("command", command.map(|c| json!(c)));
-    parts.add("args", list_json(&args.args));
-    parts.add("env", merged_env(args, host)?);
-    parts.add("working_dir", string_json(&args.working_dir));
-    parts.add("user", string_json(&args.user));
-    parts.add("groups", list_json(&args.groups));
-    parts.add("hostname", string_json(&args.hostname));
+    options.add("command", command.map(|c| json!(c)));
+    options.add("args", list_json(&args.args));
+    options.add("env", merged_env(args, host)?);
+    options.add("working_dir", string_json(&args.working_dir));
+    options.add("user", string_json(&args.user));
+    options.add("groups", list_json(&args.groups));
+    options.add("hostname", string_json(&args.hostname));
     let hosts = args
         .hosts
         .as_ref()
         .map(|map| map.iter().map(|(name, ip)| format!("{} {name}", text(ip))).collect::<Vec<_>>());
-    parts.add("hosts", hosts.map(|h| json!(h)));
-    parts.add("dns", list_json(&args.dns));
-    parts.add("dns_options", list_json(&args.dns_options));
-    parts.add("dns_search", list_json(&args.dns_search));
+    options.add("hosts", hosts.map(|h| json!(h)));
+    options.add("dns", list_json(&args.dns));
+    options.add("dns_options", list_json(&args.dns_options));
+    options.add("dns_search", list_json(&args.dns_search));
     for (name, given) in [("tty", args.tty), ("read_only", args.read_only), ("init", args.init)] {
-        parts.add(name, given.map(|g| json!(g)));
+        options.add(name, given.map(|g| json!(g)));
     }
     let capabilities = |given: &Option<Vec<String>>| {
         let full = |name: &String| match name.to_uppercase() {
@@ -120,31 +120,31 @@ pub(super) fn wanted_options(
         };
         given.as_ref().map(|list| json!(list.iter().map(full).collect::<Vec<_>>()))
     };
-    parts.add("cap_add", capabilities(&args.cap_add));
-    parts.add("cap_drop", capabilities(&args.cap_drop));
-    parts.add("sysctls", args.sysctls.as_ref().map(to_string_map));
-    parts.add("stop_signal", string_json(&args.stop_signal));
+    options.add("cap_add", capabilities(&args.cap_add));
+    options.add("cap_drop", capabilities(&args.cap_drop));
+    options.add("sysctls", args.sysctls.as_ref().map(to_string_map));
+    options.add("stop_signal", string_json(&args.stop_signal));
     let grace = args
         .stop_grace_period
         .as_ref()
         .map(|t| parse_duration_nanos("stop_grace_period", t))
         .transpose()?;
-    parts.add("stop_grace_period", grace.map(|g| json!(g)));
-    parts.add("healthcheck", args.healthcheck.as_ref().map(healthcheck).transpose()?);
-    parts.add("labels", args.labels.as_ref().map(to_string_map));
-    parts.add("container_labels", args.container_labels.as_ref().map(to_string_map));
+    options.add("stop_grace_period", grace.map(|g| json!(g)));
+    options.add("healthcheck", args.healthcheck.as_ref().map(healthcheck).transpose()?);
+    options.add("labels", args.labels.as_ref().map(to_string_map));
+    options.add("container_labels", args.container_labels.as_ref().map(to_string_map));
     if args.replicas >= 0 && args.mode == Mode::Replicated {
-        parts.add("replicas", Some(json!(args.replicas)));
+        options.add("replicas", Some(json!(args.replicas)));
     }
-    parts.add("endpoint_mode", args.endpoint_mode.map(|m| json!(m.word())));
-    parts.add("publish", convert_each(&args.publish, published_port_spec)?);
+    options.add("endpoint_mode", args.endpoint_mode.map(|m| json!(m.word())));
+    options.add("publish", convert_each(&args.publish, published_port_spec)?);
     let networks = args
         .networks
         .as_ref()
         .map(|list| list.iter().map(|n| network(n, engine, host)).collect::<Result<Vec<_>, _>>())
         .transpose()?;
-    parts.add("networks", networks.map(Json::Array));
-    parts.add("mounts", convert_each(&args.mounts, mount)?);
+    options.add("networks", networks.map(Json::Array));
+    options.add("mounts", convert_each(&args.mounts, mount)?);
     for (name, kind, given) in
         [("configs", "config", &args.configs), ("secrets", "secret", &args.secrets)]
     {
@@ -156,7 +156,7 @@ pub(super) fn wanted_options(
                     .collect::<Result<Vec<_>, _>>()
             })
             .transpose()?;
-        parts.add(name, all.map(Json::Array));
+        options.add(name, all.map(Json::Array));
     }
     for (option, cpus, memory, given) in [
         ("limits", "limit_cpu", "limit_memory", &args.limits),
@@ -167,19 +167,19 @@ pub(super) fn wanted_options(
             .map(f64::from_value)
             .transpose()
             .map_err(|why| ModuleError::failed(format!("{option}.cpus {why}")))?;
-        parts.add(cpus, cpu_count.map(|s| json!((s * 1e9).round() as i64)));
+        options.add(cpus, cpu_count.map(|s| json!((s * 1e9).round() as i64)));
         let size = suboption(given, "memory").map(|m| parse_bytes(memory, &text(m))).transpose()?;
-        parts.add(memory, size.map(|s| json!(s)));
+        options.add(memory, size.map(|s| json!(s)));
     }
     if let Some(given) = &args.logging {
-        parts.add("log_driver", suboption(given, "driver").map(|d| json!(text(d))));
-        parts.add(
+        options.add("log_driver", suboption(given, "driver").map(|d| json!(text(d))));
+        options.add(
             "log_driver_options",
             suboption(given, "options").and_then(Value::as_map).map(to_string_map),
         );
     }
     if let Some(given) = &args.placement {
-        placement(given, &mut parts)?;
+        placement(given, &mut options)?;
     }
     let restart = [
         ("condition", "restart_policy"),
@@ -201,11 +201,11 @@ pub(super) fn wanted_options(
     ] {
         let Some(given) = given else { continue };
         for (key, name) in names {
-            parts.add(name, setting(option, key, given)?);
+            options.add(name, setting(option, key, given)?);
         }
     }
-    parts.add("rollback_config", args.rollback_config.as_ref().map(rollback).transpose()?);
-    Ok(parts.0)
+    options.add("rollback_config", args.rollback_config.as_ref().map(rollback).transpose()?);
+    Ok(options.0)
 }
 
 /// Returns the image reference for the spec; with `resolve`, pinned to the digest that the registry
@@ -243,10 +243,10 @@ fn merged_env(args: &Args, host: &mut Host) -> Result<Option<Json>, ModuleError>
     if args.env.is_none() && args.env_files.is_none() {
         return Ok(None);
     }
-    let mut all: Vec<(String, String)> = Vec::new();
+    let mut variables: Vec<(String, String)> = Vec::new();
     let mut set = |name: &str, value: &str| {
-        all.retain(|(other, _)| other != name);
-        all.push((name.to_string(), value.to_string()));
+        variables.retain(|(other, _)| other != name);
+        variables.push((name.to_string(), value.to_string()));
     };
     for file in args.env_files.iter().flatten() {
         let content = host.files().read(file)?.ok_or_else(|| {
@@ -274,8 +274,8 @@ fn merged_env(args: &Args, host: &mut Host) -> Result<Option<Json>, ModuleError>
             }
         }
     }
-    all.sort();
-    Ok(Some(json!(all.iter().map(|(k, v)| format!("{k}={v}")).collect::<Vec<_>>())))
+    variables.sort();
+    Ok(Some(json!(variables.iter().map(|(k, v)| format!("{k}={v}")).collect::<Vec<_>>())))
 }
 
 /// Converts the option `healthcheck` to the form of Docker's API.
@@ -445,12 +445,12 @@ fn secret_or_config_ref(
             let found = host
                 .docker_get(engine, &format!("/{kind}s?filters={}", escaped(&filter)))?
                 .unwrap_or_default();
-            let one = found
+            let object = found
                 .as_array()
                 .into_iter()
                 .flatten()
-                .find(|one| json_at(one, "Spec.Name") == name.as_str());
-            match one.and_then(|one| one["ID"].as_str()) {
+                .find(|object| json_at(object, "Spec.Name") == name.as_str());
+            match object.and_then(|object| object["ID"].as_str()) {
                 Some(id) => id.to_string(),
                 None if host.planned_state(&format!("swarm {kind}"), &name).is_some() => {
                     name.clone()
@@ -473,12 +473,12 @@ fn secret_or_config_ref(
     Ok(json!({format!("{title}ID"): id, format!("{title}Name"): name, "File": file}))
 }
 
-/// Adds the suboptions of `placement` to `parts`.
-fn placement(given: &Map, parts: &mut ServiceOptions) -> Result<(), ModuleError> {
+/// Adds the suboptions of `placement` to `options`.
+fn placement(given: &Map, options: &mut ServiceOptions) -> Result<(), ModuleError> {
     if let Some(list) = suboption(given, "constraints") {
         let list = Vec::<String>::from_value(list)
             .map_err(|why| ModuleError::failed(format!("placement.constraints {why}")))?;
-        parts.add("constraints", Some(json!(list)));
+        options.add("constraints", Some(json!(list)));
     }
     if let Some(list) = suboption(given, "preferences").and_then(Value::as_list) {
         let pairs = list.iter().filter_map(Value::as_map).flatten();
@@ -487,12 +487,12 @@ fn placement(given: &Map, parts: &mut ServiceOptions) -> Result<(), ModuleError>
                 |(kind, descriptor)| json!({capitalize(&kind.to_string()): {"SpreadDescriptor": text(descriptor)}}),
             )
             .collect();
-        parts.add("placement_preferences", Some(Json::Array(spread)));
+        options.add("placement_preferences", Some(Json::Array(spread)));
     }
     if let Some(max_replicas) = suboption(given, "replicas_max_per_node") {
         let max_replicas = i64::from_value(max_replicas)
             .map_err(|why| ModuleError::failed(format!("placement.replicas_max_per_node {why}")))?;
-        parts.add("replicas_max_per_node", Some(json!(max_replicas)));
+        options.add("replicas_max_per_node", Some(json!(max_replicas)));
     }
     Ok(())
 }

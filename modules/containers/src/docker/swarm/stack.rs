@@ -92,14 +92,14 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
     }
     let mut output = Output::default();
     host.perform_change(change, Value::Bool(true), |host| {
-        let done = host.perform(&deploy_command(
+        let command_output = host.perform(&deploy_command(
             args,
             &program,
             &daemon_flags(args, &engine),
             args.detach,
             &files,
         ))?;
-        output = done.unwrap_or_default().require("docker stack up failed")?;
+        output = command_output.unwrap_or_default().require("docker stack up failed")?;
         Ok(())
     })?;
     if host.planned_state("stack", &args.name).is_some() {
@@ -117,14 +117,14 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
         .with("rc", 0))
 }
 
-/// Returns the paths of the Compose files, in order. Inline definitions are written to `folder`,
+/// Returns the paths of the Compose files, in order. Inline definitions are written to `directory`,
 /// which only this user can read.
-fn files(args: &Args, folder: &Path) -> Result<Vec<PathBuf>, ModuleError> {
+fn files(args: &Args, directory: &Path) -> Result<Vec<PathBuf>, ModuleError> {
     let file = |(index, given): (usize, &Value)| {
         if given.as_map().is_none() {
             return Ok(PathBuf::from(given.to_string()));
         }
-        let file = folder.join(format!("{index}.yaml"));
+        let file = directory.join(format!("{index}.yaml"));
         // JSON is valid YAML.
         write(&file, given.to_json().to_string().as_bytes())?;
         Ok(file)
@@ -145,8 +145,8 @@ fn engine_for_context(
     }
     let inspection: Json = serde_json::from_str(&output.text()).unwrap_or_default();
     let (context, docker) = (&inspection[0], &inspection[0]["Endpoints"]["docker"]);
-    let folder =
-        json_at(context, "Storage.TLSPath").as_str().map(|folder| Path::new(folder).join("docker"));
+    let directory =
+        json_at(context, "Storage.TLSPath").as_str().map(|directory| Path::new(directory).join("docker"));
     let names: Vec<&str> = json_at(context, "TLSMaterial.docker")
         .as_array()
         .into_iter()
@@ -154,7 +154,7 @@ fn engine_for_context(
         .filter_map(Json::as_str)
         .collect();
     let file = |name: &str| {
-        folder.as_ref().filter(|_| names.contains(&name)).map(|folder| folder.join(name))
+        directory.as_ref().filter(|_| names.contains(&name)).map(|directory| directory.join(name))
     };
     let skip_tls_verify = docker["SkipTLSVerify"] == true;
     Ok(Engine {
@@ -277,7 +277,7 @@ fn remove(
     host: &mut Host,
 ) -> Result<Outcome, ModuleError> {
     let existing = match host.planned_state("stack", &args.name) {
-        Some(known) => known.truthy(),
+        Some(planned_state) => planned_state.truthy(),
         None => !inspect_stack(&args.name, engine, host)?.is_empty(&args.name),
     };
     if !existing {
@@ -288,15 +288,15 @@ fn remove(
         "present",
         Value::Null,
     );
-    let place = daemon_flags(args, engine);
+    let daemon_args = daemon_flags(args, engine);
     let command = Command::new(
         [program]
             .into_iter()
-            .chain(place.iter().map(String::as_str))
+            .chain(daemon_args.iter().map(String::as_str))
             .chain(["stack", "rm", &args.name]),
     );
     host.perform_change(change, Value::Bool(false), |host| {
-        let mut done = host.perform(&command)?.unwrap_or_default();
+        let mut command_output = host.perform(&command)?.unwrap_or_default();
         for _ in 0..args.absent_retries {
             if inspect_stack(&args.name, engine, host)?.is_empty(&args.name) {
                 return Ok(());
@@ -304,9 +304,9 @@ fn remove(
             host.pause(Duration::from_secs(args.absent_retries_interval))?;
             // The command fails while an object is already being removed, or is still used by one
             // that is.
-            done = host.perform(&command)?.unwrap_or_default();
+            command_output = host.perform(&command)?.unwrap_or_default();
         }
-        done.require("'docker stack down' command failed")?;
+        command_output.require("'docker stack down' command failed")?;
         match args.absent_retries {
             0 => Ok(()),
             tries => Err(Failure::new(format!(
@@ -334,8 +334,8 @@ mod tests {
         let bench = Bench::new();
         let line = |json: Json| {
             let args = args(json);
-            let place = daemon_flags(&args, &args.engine(&bench.host).unwrap());
-            deploy_command(&args, "docker", &place, args.detach, &["/a".into(), "/b".into()])
+            let daemon_args = daemon_flags(&args, &args.engine(&bench.host).unwrap());
+            deploy_command(&args, "docker", &daemon_args, args.detach, &["/a".into(), "/b".into()])
                 .argv
                 .join(" ")
         };

@@ -64,14 +64,14 @@ pub(crate) struct Context {
 struct Entry {
     title: String,
     fields: Json,
-    folder: PathBuf,
+    directory: PathBuf,
 }
 
 impl Kubeconfig {
     /// Adds a parsed kubeconfig file, with lower precedence than those added before. Its paths are
-    /// relative to `folder`.
-    pub(crate) fn add(&mut self, content: Json, folder: &Path) {
-        self.files.push((content, folder.to_path_buf()));
+    /// relative to `directory`.
+    pub(crate) fn add(&mut self, content: Json, directory: &Path) {
+        self.files.push((content, directory.to_path_buf()));
     }
 
     /// Returns the context with this name, or the current context if `name` is `None`.
@@ -98,12 +98,12 @@ impl Kubeconfig {
         })
     }
 
-    /// Returns the context, cluster or user (`part`) with this name from the first file that has
-    /// it; later files do not add to it. Fails on fields not in `known`.
-    fn entry(&self, part: &str, name: &str, known: &[&str]) -> Result<Entry, ModuleError> {
-        let title = format!("{part} {name:?}");
-        for (file, folder) in &self.files {
-            let mut found = file[format!("{part}s")]
+    /// Returns the context, cluster or user (`section`) with this name from the first file that has
+    /// it; later files do not add to it. Fails on fields not in `supported_fields`.
+    fn entry(&self, section: &str, name: &str, supported_fields: &[&str]) -> Result<Entry, ModuleError> {
+        let title = format!("{section} {name:?}");
+        for (file, directory) in &self.files {
+            let mut found = file[format!("{section}s")]
                 .as_array()
                 .into_iter()
                 .flatten()
@@ -114,21 +114,21 @@ impl Kubeconfig {
                     "the kubeconfig has more than one {title}"
                 )));
             }
-            let fields = entry[part].clone();
+            let fields = entry[section].clone();
             let unknown = fields
                 .as_object()
                 .into_iter()
                 .flatten()
-                .find(|(field, _)| !known.contains(&field.as_str()));
+                .find(|(field, _)| !supported_fields.contains(&field.as_str()));
             if let Some((field, _)) = unknown {
                 let failure = Failure::new(format!(
                     "the kubeconfig's {title} has a field `{field}`, which engine does not support"
                 ));
-                return Err(failure.hint(format!("supported fields: {}", known.join(", "))).into());
+                return Err(failure.hint(format!("supported fields: {}", supported_fields.join(", "))).into());
             }
-            return Ok(Entry { title, fields, folder: folder.clone() });
+            return Ok(Entry { title, fields, directory: directory.clone() });
         }
-        Err(ModuleError::failed(format!("the kubeconfig has no {part} named {name:?}")))
+        Err(ModuleError::failed(format!("the kubeconfig has no {section} named {name:?}")))
     }
 }
 
@@ -172,7 +172,7 @@ impl Entry {
     }
 
     fn path(&self, field: &str) -> Result<Option<PathBuf>, ModuleError> {
-        Ok(self.text(field)?.map(|path| self.folder.join(path)))
+        Ok(self.text(field)?.map(|path| self.directory.join(path)))
     }
 
     /// Returns a field decoded from Base64, or `None` if it is unset.
@@ -236,7 +236,7 @@ impl Context {
         if let Some(token) = &token {
             bearer(base, token);
         }
-        certificate(user, base, host)?;
+        add_client_certificate(user, base, host)?;
         // As in kubectl, static credentials take precedence over a plugin.
         let has_credentials = token.is_some()
             || base.login.is_some()
@@ -258,7 +258,7 @@ impl Context {
             let values = Entry {
                 title: user.title.clone(),
                 fields: user.fields["as-user-extra"].clone(),
-                folder: PathBuf::new(),
+                directory: PathBuf::new(),
             };
             extra.extend(values.texts(name)?.into_iter().map(|value| (name.clone(), value)));
         }
@@ -294,7 +294,7 @@ fn token(user: &Entry, host: &mut Host) -> Result<Option<String>, ModuleError> {
 }
 
 /// Adds the user's client certificate and key, each inline or in a file, to the base request.
-fn certificate(user: &Entry, base: &mut Request, host: &mut Host) -> Result<(), ModuleError> {
+fn add_client_certificate(user: &Entry, base: &mut Request, host: &mut Host) -> Result<(), ModuleError> {
     let (certificate, key) = (user.data("client-certificate-data")?, user.data("client-key-data")?);
     let (certificate_path, key_path) = (user.path("client-certificate")?, user.path("client-key")?);
     if certificate.is_none() && certificate_path.is_none() {

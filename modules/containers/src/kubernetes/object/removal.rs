@@ -35,17 +35,17 @@ pub(super) fn remove_all(args: &Args, host: &mut Host) -> Result<Outcome, Module
         namespace: text(&object["metadata"]["namespace"]).unwrap_or_else(|| namespace.clone()),
         name: text(&object["metadata"]["name"]).unwrap_or_default(),
     };
-    let all: Vec<(Object, &Json)> = live_object
+    let to_delete: Vec<(Object, &Json)> = live_object
         .iter()
         .filter(|object| !is_being_deleted(object))
         .map(|live_object| (to_object(live_object), live_object))
         .collect();
-    for (object, live_object) in &all {
+    for (object, live_object) in &to_delete {
         if planned::lookup(object, &api, host).is_none_or(|known| !known.planned_state.is_null()) {
             remove(args, object, live_object, &api, host)?;
         }
     }
-    for (object, _) in &all {
+    for (object, _) in &to_delete {
         wait_until_deleted(args, object, &api, host)?;
     }
     Ok(Outcome::new().with("result", Value::map::<&str>([])))
@@ -89,7 +89,7 @@ pub(super) fn wait_until_deleted(
     if !args.wait {
         return Ok(());
     }
-    let deleted = wait(args, host, "whether it is gone", |host| {
+    let deleted = wait(args, host, "whether the object has been deleted", |host| {
         Ok(api.object(object, host)?.is_none().then_some(()))
     })?;
     if deleted {
@@ -123,13 +123,13 @@ pub(super) fn prune(
         let (version, kind) = given.rsplit_once('/').unwrap_or(("v1", given));
         kinds.extend(api.kind(version, kind, host)?);
     }
-    let named = args
+    let explicit_manager = args
         .server_side_apply
         .as_ref()
         .and_then(|given| given.get("field_manager"))
         .map(ToString::to_string);
     let is_ours = |manager: &str| {
-        named.as_ref().map_or_else(|| is_task_manager(manager), |named| named == manager)
+        explicit_manager.as_ref().map_or_else(|| is_task_manager(manager), |explicit_manager| explicit_manager == manager)
     };
     let mut seen = Vec::new();
     for kind in kinds.into_iter().filter(|kind| !kind.is_planned) {

@@ -30,7 +30,7 @@ pub(super) fn log_in(
     let exec = Entry {
         title: format!("{}, `exec`", user.title),
         fields: user.fields["exec"].clone(),
-        folder: user.folder.clone(),
+        directory: user.directory.clone(),
     };
     let version =
         exec.text("apiVersion")?.filter(|version| API_VERSIONS.contains(&version.as_str()));
@@ -45,7 +45,7 @@ pub(super) fn log_in(
     let name = exec.text("command")?.ok_or_else(|| exec.invalid_field_error("command", "set"))?;
     // A path is relative to the kubeconfig, whereas a bare name is searched for in `PATH`.
     let program = if name.contains('/') {
-        exec.folder.join(&name).display().to_string()
+        exec.directory.join(&name).display().to_string()
     } else {
         name.clone()
     };
