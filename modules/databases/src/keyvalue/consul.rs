@@ -71,8 +71,8 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
     }
     let existing = match host.planned_state("consul key", &args.key) {
         Some(Value::Null) => Vec::new(),
-        Some(known) => vec![
-            serde_json::json!({"Key": args.key, "Value": STANDARD.encode(byte_text::restored(&known.to_string()))}),
+        Some(planned_state) => vec![
+            serde_json::json!({"Key": args.key, "Value": STANDARD.encode(byte_text::restored(&planned_state.to_string()))}),
         ],
         None => read(args, host)?,
     };
@@ -98,8 +98,8 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
     }
 }
 
-/// Writes the key's value, flags and lock where they differ from the entries `existing`, and adds the
-/// return value `data`. Only reads if there is neither a value nor a lock to set.
+/// Writes the key's value, flags and lock where they differ from the entries `existing`, and adds
+/// the return value `data`. Only reads if there is neither a value nor a lock to set.
 fn converge_key(
     args: &Args,
     existing: &[Json],
@@ -161,9 +161,9 @@ fn decoded_value(entry: &Json) -> String {
 }
 
 /// Converts an entry to a return value, with its `Value` decoded from Base64.
-fn entry_value(one: &Json) -> Value {
-    let mut map = Value::from_json(one).as_map().cloned().unwrap_or_default();
-    map.insert(Value::str("Value"), decoded_value(one).into());
+fn entry_value(entry: &Json) -> Value {
+    let mut map = Value::from_json(entry).as_map().cloned().unwrap_or_default();
+    map.insert(Value::str("Value"), decoded_value(entry).into());
     map.into()
 }
 

@@ -62,7 +62,7 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
     }
     let token = login(args, host)?;
     let existing = match host.planned_state("etcd key", &args.key) {
-        Some(known) => known.as_str().map(str::to_string),
+        Some(planned_state) => planned_state.as_str().map(str::to_string),
         None => read(args, token.as_deref(), host)?,
     };
     let outcome = Outcome::new().with("key", args.key.as_str()).with("old_value", existing.clone());

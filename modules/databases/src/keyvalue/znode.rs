@@ -77,8 +77,8 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
         host.declare_nothing();
     }
     let outcome = Outcome::new().with("znode", path).with("name", path);
-    if let Some(known) = host.planned_state("znode", path) {
-        return converge_planned(args, path, &known, host, outcome);
+    if let Some(planned_state) = host.planned_state("znode", path) {
+        return converge_planned(args, path, &planned_state, host, outcome);
     }
     let login = args.auth_credential.as_deref().map(|credential| ("digest", credential));
     let mut session = host.open_zookeeper(
@@ -110,7 +110,7 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
                 state == Some(State::Present),
                 current,
                 host,
-                |wanted, node_state| match (wanted, node_state) {
+                |wanted, exists| match (wanted, exists) {
                     (None, _) => session.remove(path, args.recursive),
                     (Some(value), false) => session.create(path, &byte_text::restored(value)),
                     (Some(value), true) => session.write(path, &byte_text::restored(value)),
@@ -125,8 +125,8 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
     }
 }
 
-/// Records and makes the change from the node's value `current` to what the task wants, if they differ.
-/// `work` gets the new value (`None` to delete) and whether the node exists.
+/// Records and makes the change from the node's value `current` to what the task wants, if they
+/// differ. `work` gets the new value (`None` to delete) and whether the node exists.
 fn converge_value(
     args: &Args,
     path: &str,
@@ -151,15 +151,15 @@ fn converge_value(
 }
 
 /// Handles the task without querying ZooKeeper, for a node that an earlier task of this plan
-/// changes to `known`.
+/// changes to `planned_state`.
 fn converge_planned(
     args: &Args,
     path: &str,
-    known: &Value,
+    planned_state: &Value,
     host: &mut Host,
     outcome: Outcome,
 ) -> Result<Outcome, ModuleError> {
-    let current = known.as_str().map(str::to_string);
+    let current = planned_state.as_str().map(str::to_string);
     match (args.op, args.state) {
         (Some(Operation::Get | Operation::Wait), _) if current.is_some() => {
             Ok(outcome.with("value", current).with_unknown("stat"))
@@ -216,7 +216,7 @@ fn parse_servers(hosts: &str) -> Result<Vec<(String, u16)>, ModuleError> {
     });
     all.collect::<Option<Vec<_>>>().filter(|all| !all.is_empty()).ok_or_else(|| {
         ModuleError::failed(format!(
-            "znode: {hosts:?} does not name servers as host:port,host:port"
+            "znode: {hosts:?} is not a comma-separated list of host:port"
         ))
     })
 }

@@ -230,10 +230,10 @@ pub(super) fn merge_columns(privileges: &BTreeSet<String>) -> BTreeSet<String> {
     merged
 }
 
-/// Returns true if the privileges are all that exist for the database or table `on`. The server
-/// lists those as `ALL PRIVILEGES`.
+/// Returns true if the privileges are all that exist for the database or table `grant_target`. The
+/// server lists those as `ALL PRIVILEGES`.
 pub(super) fn covers_all_privileges(
-    on: &str,
+    grant_target: &str,
     privileges: &BTreeSet<String>,
     client: &super::Client,
 ) -> bool {
@@ -246,7 +246,7 @@ pub(super) fn covers_all_privileges(
         has_all(TABLE_PRIVILEGES) && (has_all("DELETE HISTORY") || !is_mariadb_since(10, 3));
     let on_database = has_all(DATABASE_PRIVILEGES)
         && (has_all("SHOW CREATE ROUTINE") || !is_mariadb_since(11, 3));
-    on != "*.*" && on_tables && (on_database || !on.ends_with(".*"))
+    grant_target != "*.*" && on_tables && (on_database || !grant_target.ends_with(".*"))
 }
 
 /// Parses a comma-separated list of privileges into a normalised set: upper case, columns sorted,
@@ -287,8 +287,8 @@ pub fn privileges_of(text: &str, case_sensitive: bool) -> BTreeSet<String> {
                 {
                     "ALL PRIVILEGES" => "ALL".to_string(),
                     "GRANT OPTION" => "GRANT".to_string(),
-                    // MariaDB's synonyms. The older name is kept, because every version that has the
-                    // privilege accepts it.
+                    // MariaDB's synonyms. The older name is kept, because every version that has
+                    // the privilege accepts it.
                     "BINLOG MONITOR" => "REPLICATION CLIENT".to_string(),
                     "REPLICATION REPLICA" => "REPLICATION SLAVE".to_string(),
                     "REPLICA MONITOR" => "SLAVE MONITOR".to_string(),
@@ -342,27 +342,27 @@ fn add_grants_from_map(
     map: &Map,
     add: &mut impl FnMut(&str, &str) -> Result<(), ModuleError>,
 ) -> Result<(), ModuleError> {
-    for (on, privileges) in map {
+    for (grant_target, privileges) in map {
         let privileges = match privileges.as_list() {
             Some(list) => list.iter().map(ToString::to_string).collect::<Vec<_>>().join(","),
             None => privileges.to_string(),
         };
-        add(&on.to_string(), &privileges)?;
+        add(&grant_target.to_string(), &privileges)?;
     }
     Ok(())
 }
 
 /// Quotes a grant's object, such as `app.*` or `PROCEDURE app.run`, for a GRANT or REVOKE
 /// statement.
-pub fn quoted_object(on: &str) -> String {
-    let (kind, rest) = match on.split_once(' ') {
+pub fn quoted_object(grant_target: &str) -> String {
+    let (kind, rest) = match grant_target.split_once(' ') {
         Some((kind, rest))
             if matches!(kind.to_uppercase().as_str(), "PROCEDURE" | "FUNCTION" | "PACKAGE") =>
         {
             (format!("{} ", kind.to_uppercase()), rest)
         }
         Some((kind, rest)) if kind.eq_ignore_ascii_case("table") => (String::new(), rest),
-        _ => (String::new(), on),
+        _ => (String::new(), grant_target),
     };
     let quote = |part: &str| if part == "*" { "*".to_string() } else { super::identifier(part) };
     let (database, table) = rest.split_once('.').unwrap_or((rest, "*"));

@@ -74,8 +74,8 @@ module! {
 }
 
 fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
-    let all = args.name.iter().any(|name| name == "all");
-    if all && (args.name.len() > 1 || !matches!(args.state, State::Dump | State::Import)) {
+    let all_databases = args.name.iter().any(|name| name == "all");
+    if all_databases && (args.name.len() > 1 || !matches!(args.state, State::Dump | State::Import)) {
         return Err(ModuleError::failed(
             "name=all may only be provided alone, and with state=dump or state=import",
         ));
@@ -96,7 +96,7 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
     let login = args.login(session_setup, args.check_implicit_admin);
     let client = login.open(host)?;
     let exists = |name: &str, host: &mut Host| match host.planned_state("database", name) {
-        Some(known) => Ok(!matches!(known, Value::Null)),
+        Some(planned_state) => Ok(!matches!(planned_state, Value::Null)),
         None => {
             let sql = format!(
                 "SELECT SCHEMA_NAME FROM information_schema.SCHEMATA WHERE SCHEMA_NAME={}",
@@ -139,9 +139,9 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
         State::Dump | State::Import => {
             let target = args.target.clone().unwrap_or_default();
             if args.state == State::Import {
-                import(args, &target, all, &exists, &client, host, &mut executed)?;
+                import(args, &target, all_databases, &exists, &client, host, &mut executed)?;
             } else {
-                dump(args, &target, all, &exists, &client, host, &mut executed)?;
+                dump(args, &target, all_databases, &exists, &client, host, &mut executed)?;
             }
         }
     }
@@ -176,10 +176,12 @@ fn compression_commands(target: &Path) -> Option<(&'static str, &'static str)> {
     }
 }
 
+/// Imports the dump `target`, creating the database if it is missing. Appends the commands to
+/// `executed`.
 fn import(
     args: &Args,
     target: &Path,
-    all: bool,
+    all_databases: bool,
     exists: &dyn Fn(&str, &mut Host) -> Result<bool, ModuleError>,
     client: &super::Client,
     host: &mut Host,
@@ -198,7 +200,7 @@ fn import(
     if !args.encoding.is_empty() {
         program.push(format!("--default-character-set={}", args.encoding));
     }
-    if !all {
+    if !all_databases {
         if !exists(name, host)? {
             let sql = create_database_sql(args, name);
             let change = Change::new(Action::Create, "database", name).field(
@@ -225,16 +227,18 @@ fn import(
     run_dump_or_import(args, "import", &script, target, &program, client, host, executed)
 }
 
+/// Dumps the databases to `target`, and appends the command to `executed`. Fails if a database does
+/// not exist.
 fn dump(
     args: &Args,
     target: &Path,
-    all: bool,
+    all_databases: bool,
     exists: &dyn Fn(&str, &mut Host) -> Result<bool, ModuleError>,
     client: &super::Client,
     host: &mut Host,
     executed: &mut Vec<String>,
 ) -> Result<(), ModuleError> {
-    for name in args.name.iter().filter(|_| !all) {
+    for name in args.name.iter().filter(|_| !all_databases) {
         if !exists(name, host)? {
             return Err(ModuleError::failed(format!("Cannot dump database(s) {name}: not found")));
         }
@@ -242,7 +246,7 @@ fn dump(
     let mut program = vec![
         if host.has_program("mariadb-dump") { "mariadb-dump" } else { "mysqldump" }.to_string(),
     ];
-    let mut flag = |on: bool, flag: &str| program.extend(on.then(|| flag.to_string()));
+    let mut flag = |enabled: bool, flag: &str| program.extend(enabled.then(|| flag.to_string()));
     flag(args.force, "--force");
     flag(args.quick, "--quick");
     flag(args.single_transaction, "--single-transaction=true");
@@ -257,7 +261,7 @@ fn dump(
                 .map_err(|why| ModuleError::failed(format!("dump_extra_args: {why}")))?,
         );
     }
-    match all {
+    match all_databases {
         true => program.push("--all-databases".into()),
         false => {
             // With `--databases` the dump names its database and could not be imported into another
@@ -286,7 +290,7 @@ fn run_dump_or_import(
     let description = format!("{operation} {} {}", args.name.join(" "), target.display());
     host.record_unpredictable(Change::new(Action::Run, "command", description));
     executed.push(program.join(" "));
-    let dump_path = args.chdir.as_ref().map_or(target.to_path_buf(), |folder| folder.join(target));
+    let dump_path = args.chdir.as_ref().map_or(target.to_path_buf(), |directory| directory.join(target));
     let dump_path = if host.is_live() { host.resolve(&dump_path)? } else { dump_path };
     if host.is_live() && args.state == State::Import {
         // The server would not roll back the statements that ran before a truncated dump ends.
@@ -295,7 +299,7 @@ fn run_dump_or_import(
             compression_commands(target).map(|(_, unpack)| unpack),
         )?;
     }
-    let done = client.with_option_file(host, |host, file| {
+    let command_output = client.with_option_file(host, |host, file| {
         let mut argv = vec![
             "sh".to_string(),
             "-c".into(),
@@ -308,7 +312,7 @@ fn run_dump_or_import(
         let command = Command { cwd: args.chdir.clone(), ..Command::new(argv).whole() };
         host.perform(&command)?.map(|o| o.require(&format!("the {operation} failed"))).transpose()
     })?;
-    let stderr = done.map(|output| output.errors()).unwrap_or_default();
+    let stderr = command_output.map(|output| output.errors()).unwrap_or_default();
     let mut errors = stderr.lines().filter(|line| line.starts_with("ERROR "));
     if let Some(first) = errors.next().filter(|_| args.force) {
         host.warn(format!(

@@ -80,7 +80,7 @@ impl Login {
         if self.implicit_admin {
             logins.insert(0, self.options(host, Some("root"), Some("")));
         }
-        let mut last = String::new();
+        let mut last_error = String::new();
         for options in logins {
             let mut client = Client {
                 program,
@@ -90,7 +90,7 @@ impl Login {
                 is_pending: false,
             };
             let version_output = match client.options.contains(GAP) {
-                true => Err(ModuleError::Unknown("the password of the login".into())),
+                true => Err(ModuleError::Unknown("the login password".into())),
                 false => client.query("SELECT VERSION() AS v", None, host),
             };
             let output = match version_output {
@@ -109,10 +109,10 @@ impl Login {
                     tables(&output.text()).first().and_then(Table::single).unwrap_or_default();
                 return Ok(client);
             }
-            last = output.errors().trim().to_string();
+            last_error = output.errors().trim().to_string();
         }
         let message = format!(
-            "unable to connect to database, check login_user and login_password are correct or the option file has the credentials. Exception message: {last}"
+            "unable to connect to database, check login_user and login_password are correct or the option file has the credentials. Exception message: {last_error}"
         );
         Err(host.defer_failure(Failure::new(message)))
     }
@@ -127,7 +127,7 @@ impl Login {
         }
         text += "[client]\n";
         let mut set =
-            |name: &str, value: &str| text.push_str(&format!("{name}={}\n", option(value)));
+            |name: &str, value: &str| text.push_str(&format!("{name}={}\n", quote_option_value(value)));
         if let Some(user) = user {
             set("user", user);
         }
@@ -163,7 +163,7 @@ fn is_file(path: &Path) -> bool {
 }
 
 /// Quotes and escapes a value for an option file.
-fn option(value: &str) -> String {
+fn quote_option_value(value: &str) -> String {
     format!("\"{}\"", value.replace('\\', "\\\\").replace('"', "\\\"").replace('\n', "\\n"))
 }
 
@@ -248,8 +248,8 @@ impl Client {
         let options = format!(
             "{}[client]\nuser={}\npassword={}\n",
             self.options,
-            option(user),
-            option(password)
+            quote_option_value(user),
+            quote_option_value(password)
         );
         Ok(Client { options, ..self.clone() })
     }
@@ -290,6 +290,6 @@ mod tests {
     fn text_in_statements_and_files() {
         assert_eq!(literal(r"it's a \ b"), r"'it''s a \\ b'");
         assert_eq!(identifier("a`b"), "`a``b`");
-        assert_eq!(option(r#"p"a\ss#"#), r#""p\"a\\ss#""#);
+        assert_eq!(quote_option_value(r#"p"a\ss#"#), r#""p\"a\\ss#""#);
     }
 }

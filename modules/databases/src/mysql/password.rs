@@ -28,7 +28,7 @@ struct DesiredAuth {
 
 /// Adds to `steps` the `CREATE USER` for a new account, or the `ALTER USER` if an existing one's
 /// password or plugin has to change.
-pub(super) fn password(
+pub(super) fn add_authentication(
     args: &Args,
     account_sql: &str,
     existing: Option<&Account>,
@@ -190,8 +190,8 @@ fn mysql_auth(
     client: &Client,
     host: &mut Host,
 ) -> Result<DesiredAuth, ModuleError> {
-    let is_newer = current.first().is_some_and(|(plugin, _)| plugin == SHA2);
-    if args.encrypted || !is_newer && has_native_password_plugin(client, host)? {
+    let uses_sha2 = current.first().is_some_and(|(plugin, _)| plugin == SHA2);
+    if args.encrypted || !uses_sha2 && has_native_password_plugin(client, host)? {
         if !has_native_password_plugin(client, host)? {
             return Err(Failure::new(format!(
                 "`encrypted` means a hash of {NATIVE}, which the server {} does not have",
@@ -239,6 +239,6 @@ pub(super) fn native_hash(password: &str) -> String {
     if password.is_empty() {
         return String::new();
     }
-    let twice = Sha1::digest(Sha1::digest(password.as_bytes()));
-    format!("*{}", twice.iter().map(|b| format!("{b:02X}")).collect::<String>())
+    let double_hash = Sha1::digest(Sha1::digest(password.as_bytes()));
+    format!("*{}", double_hash.iter().map(|b| format!("{b:02X}")).collect::<String>())
 }

@@ -114,10 +114,10 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
         .with("execution_time_ms", Value::list(query_results.iter().map(|_| time.into()))))
 }
 
-/// Joins the queries into one script, each followed by a query for its row count. `reads` puts them
-/// in a read-only transaction.
-fn build_script(args: &Args, queries: &[String], reads: bool) -> String {
-    let (begin, end) = match (reads, args.single_transaction) {
+/// Joins the queries into one script, each followed by a query for its row count. `read_only` puts
+/// them in a read-only transaction.
+fn build_script(args: &Args, queries: &[String], read_only: bool) -> String {
+    let (begin, end) = match (read_only, args.single_transaction) {
         (true, _) => ("START TRANSACTION READ ONLY;\n", ""),
         (false, true) => ("START TRANSACTION;\n", "COMMIT;\n"),
         (false, false) => ("", ""),

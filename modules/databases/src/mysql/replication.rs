@@ -111,11 +111,11 @@ impl Keywords {
         } else {
             ("SHOW MASTER STATUS", "RESET MASTER")
         };
-        let new = !client.is_mariadb() && version >= (8, 0, 23);
+        let has_new_keywords = !client.is_mariadb() && version >= (8, 0, 23);
         Keywords {
-            replica: if new { "REPLICA" } else { "SLAVE" },
-            change: if new { "CHANGE REPLICATION SOURCE" } else { "CHANGE MASTER" },
-            prefix: if new { "SOURCE" } else { "MASTER" },
+            replica: if has_new_keywords { "REPLICA" } else { "SLAVE" },
+            change: if has_new_keywords { "CHANGE REPLICATION SOURCE" } else { "CHANGE MASTER" },
+            prefix: if has_new_keywords { "SOURCE" } else { "MASTER" },
             primary_status: binlog_statements.0,
             reset_primary: binlog_statements.1,
         }
@@ -225,7 +225,7 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
             let mut new_state = status.clone();
             for setting in &differing {
                 new_state.extend(
-                    setting.column.map(|column| (Value::str(column), Value::str(&setting.shown))),
+                    setting.column.map(|column| (Value::str(column), Value::str(&setting.status_value))),
                 );
             }
             let display_name = args.primary_host.clone().unwrap_or_else(|| before.to_string());
@@ -247,7 +247,7 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
         Mode::StartReplica | Mode::StopReplica => {
             let start = args.mode == Mode::StartReplica;
             let mut status = status(host)?;
-            let (verb, done) =
+            let (verb, success_message) =
                 if start { ("START", "Replica started") } else { ("STOP", "Replica stopped") };
             let sql = format!("{verb} {replica}{connection}{channel}");
             if status.is_empty() {
@@ -297,10 +297,10 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
                 sql.clone(),
                 host,
             )?;
-            Ok(Outcome::new().with("msg", done).with("queries", vec![sql]))
+            Ok(Outcome::new().with("msg", success_message).with("queries", vec![sql]))
         }
         Mode::ResetPrimary | Mode::ResetReplica | Mode::ResetReplicaAll => {
-            let (sql, done) = match args.mode {
+            let (sql, success_message) = match args.mode {
                 Mode::ResetPrimary => (keywords.reset_primary.to_string(), "Primary reset"),
                 Mode::ResetReplica => {
                     (format!("RESET {replica}{connection}{channel}"), "Replica reset")
@@ -316,7 +316,7 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
                 .execute(&format!("{sql};"), None, host)?
                 .map(|output| output.require("the server rejected the statement"))
                 .transpose()?;
-            Ok(Outcome::new().with("msg", done).with("queries", vec![sql]))
+            Ok(Outcome::new().with("msg", success_message).with("queries", vec![sql]))
         }
     }
 }
@@ -355,12 +355,12 @@ fn password(args: &Args, client: &Client, status: &Map, host: &mut Host) -> Opti
     {
         return None;
     }
-    let folder = query_first_value(client, "SELECT @@datadir", host)?;
+    let data_dir = query_first_value(client, "SELECT @@datadir", host)?;
     let file = match &args.connection_name {
         Some(name) => format!("master-{}.info", name.to_lowercase()),
         None => "master.info".to_string(),
     };
-    let text = host.files().read(&Path::new(&folder).join(file)).ok()??;
+    let text = host.files().read(&Path::new(&data_dir).join(file)).ok()??;
     password_from_master_info(&String::from_utf8_lossy(&text), status).map(str::to_string)
 }
 
@@ -373,10 +373,10 @@ fn query_first_value(client: &Client, sql: &str, host: &mut Host) -> Option<Stri
 /// the replica's status.
 fn password_from_master_info<'a>(info: &'a str, status: &Map) -> Option<&'a str> {
     let mut lines = info.lines().skip(3);
-    let actual = |column: &str, line: &str| {
+    let matches_status = |column: &str, line: &str| {
         status.get(column).is_some_and(|value| value.to_string() == line)
     };
-    let same = actual("Master_Host", lines.next()?) && actual("Master_User", lines.next()?);
+    let same = matches_status("Master_Host", lines.next()?) && matches_status("Master_User", lines.next()?);
     lines.next().filter(|_| same)
 }
 
@@ -397,7 +397,7 @@ struct Setting {
     /// The value as an SQL literal.
     value: String,
     /// The value as it appears in `column` of the replica status. The password has no column.
-    shown: String,
+    status_value: String,
     column: Option<&'static str>,
 }
 
@@ -410,21 +410,21 @@ fn settings_to_send<'a>(
 ) -> Vec<&'a Setting> {
     let threads =
         ["Slave_IO_Running", "Slave_SQL_Running", "Replica_IO_Running", "Replica_SQL_Running"];
-    let runs = threads
+    let is_running = threads
         .iter()
         .filter_map(|column| status.get(*column))
         .any(|value| value.as_str() != Some("No"));
-    let is_known =
-        |setting: &Setting| setting.name == "PASSWORD" && password == Some(&setting.shown);
+    let is_current_password =
+        |setting: &Setting| setting.name == "PASSWORD" && password == Some(&setting.status_value);
     let differs = |setting: &&Setting| {
-        setting.differs(status) && !is_known(setting) && !(runs && setting.is_log_position())
+        setting.differs(status) && !is_current_password(setting) && !(is_running && setting.is_log_position())
     };
     let changed: Vec<&Setting> = settings.iter().filter(differs).collect();
     let is_new =
         status.is_empty() || changed.iter().any(|setting| matches!(setting.name, "HOST" | "PORT"));
     // Send a log position in full, or the server would fill in the missing part. The server itself
     // rejects other attempts to move a running replica.
-    if is_new || runs && settings.iter().all(Setting::is_log_position) {
+    if is_new || is_running && settings.iter().all(Setting::is_log_position) {
         return settings.iter().collect();
     }
     let position_changed = changed.iter().any(|setting| setting.name.contains("LOG"));
@@ -435,9 +435,10 @@ fn settings_to_send<'a>(
 }
 
 impl Setting {
-    /// Formats the setting as `PREFIX_NAME=value` for `CHANGE MASTER`; `hide` redacts the password.
-    fn sql(&self, prefix: &str, hide: bool) -> String {
-        let value = if hide && self.name == "PASSWORD" { "'********'" } else { &self.value };
+    /// Formats the setting as `PREFIX_NAME=value` for `CHANGE MASTER`; `redact` redacts the
+    /// password.
+    fn sql(&self, prefix: &str, redact: bool) -> String {
+        let value = if redact && self.name == "PASSWORD" { "'********'" } else { &self.value };
         if self.name.starts_with("RELAY") {
             format!("{}={value}", self.name)
         } else {
@@ -459,17 +460,18 @@ impl Setting {
             .or_else(|| status.get(renamed.as_str()))
             .map(ToString::to_string)
             .unwrap_or_default();
-        !actual.eq_ignore_ascii_case(&self.shown)
+        !actual.eq_ignore_ascii_case(&self.status_value)
     }
 }
 
+/// Returns the `CHANGE MASTER` options that the task sets.
 fn settings(args: &Args) -> Vec<Setting> {
     let mut all = Vec::new();
     let mut text = |name, column, given: &Option<String>| {
         all.extend(given.as_ref().map(|text| Setting {
             name,
             value: literal(text),
-            shown: text.clone(),
+            status_value: text.clone(),
             column,
         }));
     };
@@ -493,7 +495,7 @@ fn settings(args: &Args) -> Vec<Setting> {
         all.extend(given.map(|number| Setting {
             name,
             value: number.to_string(),
-            shown: number.to_string(),
+            status_value: number.to_string(),
             column,
         }));
     }
@@ -505,11 +507,11 @@ fn settings(args: &Args) -> Vec<Setting> {
             args.primary_ssl_verify_server_cert,
         ),
     ] {
-        let shown = |on: bool| if on { "Yes" } else { "No" }.to_string();
+        let status_value = |on: bool| if on { "Yes" } else { "No" }.to_string();
         all.extend(given.map(|on| Setting {
             name,
             value: i32::from(on).to_string(),
-            shown: shown(on),
+            status_value: status_value(on),
             column: Some(column),
         }));
     }
@@ -517,12 +519,12 @@ fn settings(args: &Args) -> Vec<Setting> {
         all.push(Setting {
             name: "AUTO_POSITION",
             value: "1".into(),
-            shown: "1".into(),
+            status_value: "1".into(),
             column: Some("Auto_Position"),
         });
     }
     if let Some(gtid) = args.primary_use_gtid {
-        let (value, shown) = match gtid {
+        let (value, status_value) = match gtid {
             Gtid::Current => ("current_pos", "Current_Pos"),
             Gtid::Replica => ("slave_pos", "Slave_Pos"),
             Gtid::Disabled => ("no", "No"),
@@ -530,7 +532,7 @@ fn settings(args: &Args) -> Vec<Setting> {
         all.push(Setting {
             name: "USE_GTID",
             value: value.into(),
-            shown: shown.into(),
+            status_value: status_value.into(),
             column: Some("Using_Gtid"),
         });
     }
@@ -546,8 +548,8 @@ mod tests {
     #[test]
     fn replica_settings() {
         let given = json!({"primary_host": "a", "primary_user": "u", "primary_password": "p", "primary_log_file": "l.2", "primary_log_pos": 4});
-        let status = |runs: &str, host: &str, user: &str, place: i64| {
-            let status = json!({"Slave_IO_Running": runs, "Master_Host": host, "Master_User": user, "Master_Log_File": "l.2", "Read_Master_Log_Pos": place});
+        let status = |is_running: &str, host: &str, user: &str, place: i64| {
+            let status = json!({"Slave_IO_Running": is_running, "Master_Host": host, "Master_User": user, "Master_Log_File": "l.2", "Read_Master_Log_Pos": place});
             Value::from_json(&status).as_map().cloned().unwrap()
         };
         let sent_with = |given: &serde_json::Value, status: Map, password: Option<&str>| {

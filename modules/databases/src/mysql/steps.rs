@@ -18,8 +18,9 @@ pub(super) struct Steps {
     pub(super) account: Account,
 }
 
-/// Works out, without running it, the SQL that turns the account `existing` into what the task wants,
-/// with the fields that differ and the resulting account. `account_sql` is the quoted `'user'@'host'`.
+/// Works out, without running it, the SQL that turns the account `existing` into what the task
+/// wants, with the fields that differ and the resulting account. `account_sql` is the quoted
+/// `'user'@'host'`.
 pub(super) fn steps(
     args: &Args,
     account_sql: &str,
@@ -32,7 +33,7 @@ pub(super) fn steps(
         fields: Vec::new(),
         account: existing.cloned().unwrap_or_default(),
     };
-    super::password::password(args, account_sql, existing, client, host, &mut steps)?;
+    super::password::add_authentication(args, account_sql, existing, client, host, &mut steps)?;
     if let Some(given) = &args.tls_requires {
         let wanted: BTreeMap<String, String> =
             given.iter().map(|(k, v)| tls_requirement(&k.to_string(), v)).collect();
@@ -260,7 +261,7 @@ fn statement_privilege(privilege: &str) -> String {
 fn grants_value(grants: &Grants) -> Value {
     let all = grants.iter().filter(|(_, set)| !set.is_empty());
     Value::map(
-        all.map(|(on, set)| (on, Value::from(set.iter().cloned().collect::<Vec<_>>().join(",")))),
+        all.map(|(grant_target, set)| (grant_target, Value::from(set.iter().cloned().collect::<Vec<_>>().join(",")))),
     )
 }
 

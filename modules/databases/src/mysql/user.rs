@@ -122,8 +122,8 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
     }
     let mut client = args.login(session_setup, args.check_implicit_admin).open(host)?;
     let hosts = account_hosts(args, &client, host)?;
-    for from in &hosts {
-        converge_account(args, from, &mut client, host)?;
+    for account_host in &hosts {
+        converge_account(args, account_host, &mut client, host)?;
     }
     let word = match (args.state, host.changes().first()) {
         (_, None) => "unchanged",
@@ -162,26 +162,26 @@ fn account_hosts(
 }
 
 /// Returns the quoted account name `'user'@'host'`.
-fn quoted_account(user: &str, from: &str) -> String {
-    format!("{}@{}", literal(user), literal(from))
+fn quoted_account(user: &str, account_host: &str) -> String {
+    format!("{}@{}", literal(user), literal(account_host))
 }
 
-/// Reads the user's account for the host `from`; `None` if there is none.
+/// Reads the user's account for the host `account_host`; `None` if there is none.
 fn read_account(
     args: &Args,
-    from: &str,
+    account_host: &str,
     client: &Client,
     host: &mut Host,
 ) -> Result<Option<Account>, ModuleError> {
     let sql = format!(
         "SELECT COUNT(*) FROM mysql.user WHERE User={} AND Host={}",
         literal(&args.name),
-        literal(from)
+        literal(account_host)
     );
     if client.read(&sql, host)?.first().and_then(super::Table::single).as_deref() == Some("0") {
         return Ok(None);
     }
-    let account_sql = quoted_account(&args.name, from);
+    let account_sql = quoted_account(&args.name, account_host);
     Ok(Some(parse_account(args, &client.read(&show_account_sql(&account_sql, client), host)?)))
 }
 
@@ -204,23 +204,23 @@ fn parse_account(args: &Args, tables: &[super::Table]) -> Account {
     Account::parse(&created, &grants, args.column_case_sensitive == Some(true))
 }
 
-/// Creates, alters or drops the user's account for the host `from`. Updates `client` if that
-/// changes its own password.
+/// Creates, alters or drops the user's account for the host `account_host`. Updates `client` if
+/// that changes its own password.
 fn converge_account(
     args: &Args,
-    from: &str,
+    account_host: &str,
     client: &mut Client,
     host: &mut Host,
 ) -> Result<(), ModuleError> {
-    let name = format!("{}@{from}", args.name);
+    let name = format!("{}@{account_host}", args.name);
     let existing = match host.planned_state("database user", &name) {
-        Some(known) => serde_json::from_value(known.to_json()).ok(),
-        None => read_account(args, from, client, host)?,
+        Some(planned_state) => serde_json::from_value(planned_state.to_json()).ok(),
+        None => read_account(args, account_host, client, host)?,
     };
-    let account_sql = quoted_account(&args.name, from);
+    let account_sql = quoted_account(&args.name, account_host);
     if args.state == State::Absent {
         if let Some(existing) = &existing {
-            require_administrator(args, from, existing, None, client, host)?;
+            require_administrator(args, account_host, existing, None, client, host)?;
             let change = Change::new(Action::Delete, "database user", name.as_str()).field(
                 "state",
                 "present",
@@ -243,7 +243,7 @@ fn converge_account(
         return Ok(());
     }
     if let Some(existing) = &existing {
-        require_administrator(args, from, existing, Some(&steps.account), client, host)?;
+        require_administrator(args, account_host, existing, Some(&steps.account), client, host)?;
     }
     let mut change = Change::new(
         if existing.is_some() { Action::Update } else { Action::Create },
@@ -271,9 +271,9 @@ fn converge_account(
             None => None,
         };
         *client = client.with_updated_login(&args.name, args.password.as_deref(), host)?;
-        let left = super::steps::steps(args, &account_sql, after.as_ref(), client, host)?.fields;
+        let remaining_differences = super::steps::steps(args, &account_sql, after.as_ref(), client, host)?.fields;
         // Skip the password, whose stored form only the plugin can verify.
-        match left.iter().find(|(field, ..)| *field != "password" && *field != "attributes") {
+        match remaining_differences.iter().find(|(field, ..)| *field != "password" && *field != "attributes") {
             Some((field, actual, wanted)) => Err(Failure::new(format!(
                 "the account {name} did not converge: its {field} is {actual}, not {wanted}"
             ))
@@ -288,7 +288,7 @@ fn converge_account(
 /// the right.
 fn require_administrator(
     args: &Args,
-    from: &str,
+    account_host: &str,
     existing: &Account,
     after: Option<&Account>,
     client: &Client,
@@ -300,7 +300,7 @@ fn require_administrator(
     let other_admins = format!(
         "SELECT COUNT(*) FROM mysql.user WHERE Create_user_priv='Y' AND Grant_priv='Y' AND NOT (User={} AND Host={})",
         literal(&args.name),
-        literal(from)
+        literal(account_host)
     );
     let mut query_value = |sql: &str| {
         Ok::<_, ModuleError>(
@@ -309,7 +309,7 @@ fn require_administrator(
     };
     let (other_admins, current_user) =
         (query_value(&other_admins)?, query_value("SELECT CURRENT_USER()")?);
-    let name = format!("{}@{from}", args.name);
+    let name = format!("{}@{account_host}", args.name);
     if other_admins == "0" {
         let failure = Failure::new(format!(
             "{name} is the last account that may manage others: this change would leave no administrator"
@@ -342,9 +342,9 @@ fn args_with_shared_credentials(
     let hosts: Vec<String> =
         client.read(&sql, host)?.iter().flat_map(super::Table::column).collect();
     let mut logins = Vec::new();
-    for from in &hosts {
+    for account_host in &hosts {
         logins.extend(
-            read_account(args, from, client, host)?.map(|account| {
+            read_account(args, account_host, client, host)?.map(|account| {
                 (account.plugin, account.secret.filter(|secret| !secret.is_empty()))
             }),
         );

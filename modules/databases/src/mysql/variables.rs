@@ -87,9 +87,9 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
         Mode::PersistOnly => "PERSIST_ONLY",
     };
     let is_numeric = wanted.parse::<i64>().is_ok() || wanted.parse::<f64>().is_ok();
-    let name_of = name.split('.').map(identifier).collect::<Vec<_>>().join(".");
+    let quoted_name = name.split('.').map(identifier).collect::<Vec<_>>().join(".");
     let sql = format!(
-        "SET {scope} {name_of} = {}",
+        "SET {scope} {quoted_name} = {}",
         if is_numeric { wanted.clone() } else { literal(wanted) }
     );
     let change = Change::new(Action::Update, RUNNING_KIND, name.as_str()).field(
@@ -117,13 +117,13 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
 
 /// Returns true if two values of a variable are equivalent.
 fn is_equivalent(a: &str, b: &str) -> bool {
-    let truth = |text: &str| match text.to_uppercase().as_str() {
+    let parse_bool = |text: &str| match text.to_uppercase().as_str() {
         "ON" | "1" | "TRUE" => Some(true),
         "OFF" | "0" | "FALSE" => Some(false),
         _ => None,
     };
     let numbers = a.parse::<f64>().ok().zip(b.parse::<f64>().ok());
-    a == b || truth(a).is_some() && truth(a) == truth(b) || numbers.is_some_and(|(a, b)| a == b)
+    a == b || parse_bool(a).is_some() && parse_bool(a) == parse_bool(b) || numbers.is_some_and(|(a, b)| a == b)
 }
 
 #[cfg(test)]

@@ -26,7 +26,7 @@ impl Table {
 pub(crate) fn tables(text: &str) -> Vec<Table> {
     let mut out: Vec<Table> = Vec::new();
     let mut rest = text;
-    let mut open: VecDeque<(String, Option<String>)> = VecDeque::new();
+    let mut current_row: VecDeque<(String, Option<String>)> = VecDeque::new();
     while let Some(start) = rest.find('<') {
         let Some(end) = rest[start..].find('>').map(|n| start + n) else { break };
         let (tag, after) = (&rest[start + 1..end], &rest[end + 1..]);
@@ -38,7 +38,7 @@ pub(crate) fn tables(text: &str) -> Vec<Table> {
             });
         } else if tag == "/row" {
             if let Some(table) = out.last_mut() {
-                table.rows.push(open.drain(..).collect());
+                table.rows.push(current_row.drain(..).collect());
             }
         } else if tag.starts_with("field") {
             let name = attribute(tag, "name").unwrap_or_default();
@@ -49,7 +49,7 @@ pub(crate) fn tables(text: &str) -> Vec<Table> {
                 rest = &after[close..];
                 Some(unescape_xml(&after[..close]))
             };
-            open.push_back((name, value));
+            current_row.push_back((name, value));
         }
     }
     out

@@ -118,7 +118,7 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
     let client = args.login().open(&args.maintenance_db, host)?;
     let find = |name: &str, host: &mut Host| match host.planned_state("database", name) {
         Some(Value::Null) => Ok(None),
-        Some(known) => Ok(Some(known.to_json())),
+        Some(planned_state) => Ok(Some(planned_state.to_json())),
         None => read_database(name, &client, host),
     };
     let existing = find(&args.name, host)?;
@@ -150,8 +150,8 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
             }
         }
         State::Rename => {
-            let other = find(&args.target, host)?;
-            match (&existing, other) {
+            let target_database = find(&args.target, host)?;
+            match (&existing, target_database) {
                 (None, Some(_)) => {}
                 (None, None) => {
                     return Err(host.defer_failure(Failure::new(

@@ -46,7 +46,7 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
     let key = format!("{} {}", args.login_db, args.name);
     let existing = match host.planned_state("database extension", &key) {
         Some(Value::Null) => None,
-        Some(known) => Some(known.to_json()),
+        Some(planned_state) => Some(planned_state.to_json()),
         None => {
             let query = format!(
                 "SELECT e.extversion AS version, n.nspname AS schema, e.extrelocatable AS moves, pg_catalog.obj_description(e.oid, 'pg_extension') AS comment \
@@ -74,11 +74,11 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
         }
         return Ok(outcome.with("prev_version", previous).with("version", "").with("queries", sql));
     }
-    let known = format!(
+    let available_query = format!(
         "SELECT default_version AS version FROM pg_catalog.pg_available_extensions WHERE name = {}",
         literal(&args.name)
     );
-    let Some(available) = client.row(&known, host)? else {
+    let Some(available) = client.row(&available_query, host)? else {
         let failure = Failure::new(format!("Extension {} is not available", args.name))
             .hint("install the package that provides it");
         return Err(host.defer_failure(failure));

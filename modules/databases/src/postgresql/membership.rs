@@ -39,7 +39,7 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
     let all: Vec<&str> = args.groups.iter().chain(&args.target_roles).map(String::as_str).collect();
     args.refuse_suspicious(&all)?;
     let client = args.login().open(&args.login_db, host)?;
-    let listed =
+    let sql_list =
         |names: &[String]| names.iter().map(|name| literal(name)).collect::<Vec<_>>().join(", ");
     let text =
         |row: &serde_json::Value, name: &str| row[name].as_str().unwrap_or_default().to_string();
@@ -48,7 +48,7 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
     let existing_roles = client.rows("SELECT rolname AS name FROM pg_catalog.pg_roles", host)?;
     let existing_roles: Vec<String> = existing_roles.iter().map(|row| text(row, "name")).collect();
     let mut outcome = Outcome::new();
-    let mut known = |names: &[String], host: &mut Host| -> Result<Vec<String>, ModuleError> {
+    let mut filter_existing = |names: &[String], host: &mut Host| -> Result<Vec<String>, ModuleError> {
         let mut known = Vec::new();
         for name in names {
             let exists = host
@@ -64,7 +64,7 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
         }
         Ok(known)
     };
-    let (groups, members) = (known(&args.groups, host)?, known(&args.target_roles, host)?);
+    let (groups, members) = (filter_existing(&args.groups, host)?, filter_existing(&args.target_roles, host)?);
     if members.is_empty() {
         return Ok(build_outcome(args, outcome, &groups, &members, &[], Vec::new()));
     }
@@ -72,7 +72,7 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
     let query = format!(
         "SELECT g.rolname AS group, m.rolname AS member FROM pg_catalog.pg_auth_members a JOIN pg_catalog.pg_roles g ON g.oid = a.roleid \
          JOIN pg_catalog.pg_roles m ON m.oid = a.member WHERE m.rolname IN ({}) ORDER BY 1, 2",
-        listed(&members)
+        sql_list(&members)
     );
     let memberships: Vec<(String, String)> = client
         .rows(&query, host)?
@@ -94,20 +94,20 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
         }
     }
     if args.state == State::Exact {
-        let others: BTreeSet<&String> = memberships
+        let unlisted_groups: BTreeSet<&String> = memberships
             .iter()
             .map(|(group, _)| group)
             .filter(|group| !groups.contains(group))
             .collect();
-        for group in others {
+        for group in unlisted_groups {
             let leaving: Vec<&String> =
                 members.iter().filter(|member| is_member(group, member, host)).collect();
             steps.extend(leaving.into_iter().map(|member| (group.clone(), member.clone(), false)));
         }
     }
     let mut queries = Vec::new();
-    for (group, member, grants) in &steps {
-        let sql = match grants {
+    for (group, member, is_grant) in &steps {
+        let sql = match is_grant {
             true => vec![format!("GRANT {} TO {}", identifier(group), identifier(member))],
             false => revoke_membership_sql(
                 &client,
@@ -117,11 +117,11 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
             )?,
         };
         let change = Change::new(
-            if *grants { Action::Create } else { Action::Delete },
+            if *is_grant { Action::Create } else { Action::Delete },
             "database membership",
             name(group, member),
         );
-        let new_state = if *grants { Value::Bool(true) } else { Value::Null };
+        let new_state = if *is_grant { Value::Bool(true) } else { Value::Null };
         host.perform_change(change, new_state, |host| client.execute(&sql, host))?;
         queries.extend(sql);
     }
@@ -143,18 +143,18 @@ fn build_outcome(
     steps: &[(String, String, bool)],
     queries: Vec<String>,
 ) -> Outcome {
-    let members_by_group = |grants: bool| {
+    let members_by_group = |is_grant: bool| {
         let listed_groups = if args.state == State::Exact { &[] } else { groups };
         let mut all: Vec<&String> = listed_groups
             .iter()
-            .chain(steps.iter().filter(|step| step.2 == grants).map(|step| &step.0))
+            .chain(steps.iter().filter(|step| step.2 == is_grant).map(|step| &step.0))
             .collect();
         all.sort();
         all.dedup();
         let members_of = |group: &String| {
             steps
                 .iter()
-                .filter(|step| step.0 == *group && step.2 == grants)
+                .filter(|step| step.0 == *group && step.2 == is_grant)
                 .map(|step| step.1.clone())
                 .collect::<Vec<_>>()
         };

@@ -81,7 +81,7 @@ impl Login {
         let mut client = self.client(database);
         client.apply_environment(host);
         let login_output = match self.password.contains(GAP) {
-            true => Err(ModuleError::Unknown("the password of the login".into())),
+            true => Err(ModuleError::Unknown("the login password".into())),
             false => client.query("SHOW server_version_num;", host),
         };
         let output = match login_output {
@@ -179,8 +179,8 @@ impl Client {
             let is_default = [("PGUSER", "postgres"), ("PGPORT", "5432")]
                 .contains(&(name.as_str(), value.as_str()));
             match host.variable(name) {
-                Some(other) if is_default => *value = other,
-                Some(other) if name == "PGOPTIONS" => *value = format!("{value} {other}"),
+                Some(from_environment) if is_default => *value = from_environment,
+                Some(from_environment) if name == "PGOPTIONS" => *value = format!("{value} {from_environment}"),
                 _ => {}
             }
         }
@@ -310,10 +310,10 @@ pub(crate) fn revoke_membership_sql(
     members: &[String],
     host: &mut Host,
 ) -> Result<Vec<String>, ModuleError> {
-    let all = |names: &[String], quote_with: fn(&str) -> String| {
+    let quoted_list = |names: &[String], quote_with: fn(&str) -> String| {
         names.iter().map(|name| quote_with(name)).collect::<Vec<_>>().join(", ")
     };
-    let simple_revoke = format!("REVOKE {} FROM {}", all(groups, identifier), all(members, role));
+    let simple_revoke = format!("REVOKE {} FROM {}", quoted_list(groups, identifier), quoted_list(members, role));
     if client.version < 160_000 {
         return Ok(vec![simple_revoke]);
     }
@@ -321,8 +321,8 @@ pub(crate) fn revoke_membership_sql(
         "SELECT pg_catalog.format('REVOKE %I FROM %I GRANTED BY %I', g.rolname, m.rolname, pg_catalog.pg_get_userbyid(a.grantor)) AS sql \
          FROM pg_catalog.pg_auth_members a JOIN pg_catalog.pg_roles g ON g.oid = a.roleid JOIN pg_catalog.pg_roles m ON m.oid = a.member \
          WHERE g.rolname IN ({}) AND m.rolname IN ({}) ORDER BY 1",
-        all(groups, literal),
-        all(members, literal)
+        quoted_list(groups, literal),
+        quoted_list(members, literal)
     );
     let found: Vec<String> = client
         .rows(&query, host)?
@@ -362,8 +362,8 @@ pub(crate) fn unquote_identifier(name: &str) -> String {
 }
 
 /// Returns the `COMMENT ON` statement for an object; an empty text removes the comment.
-pub(crate) fn comment_on(what: &str, text: &str) -> String {
-    format!("COMMENT ON {what} IS {}", literal(text))
+pub(crate) fn comment_on(object: &str, text: &str) -> String {
+    format!("COMMENT ON {object} IS {}", literal(text))
 }
 
 #[cfg(test)]

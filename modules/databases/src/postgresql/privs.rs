@@ -93,11 +93,11 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
     let client = args.login().open(&args.login_db, host)?;
     let mut missing = Vec::new();
     for name in &roles {
-        let known = role(name) != identifier(name)
+        let is_keyword_or_planned = role(name) != identifier(name)
             || host.planned_state("database role", name).is_some_and(|v| !matches!(v, Value::Null));
         let query =
             format!("SELECT 1 AS n FROM pg_catalog.pg_roles WHERE rolname = {}", literal(name));
-        if !known && client.row(&query, host)?.is_none() {
+        if !is_keyword_or_planned && client.row(&query, host)?.is_none() {
             missing.push(name.clone());
         }
     }
@@ -119,11 +119,11 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
         }
         Some(text) => split_commas(text),
     };
-    let job = PrivilegeTask { args, client: &client, roles: &roles, objects };
+    let task = PrivilegeTask { args, client: &client, roles: &roles, objects };
     let sql = if args.kind == Kind::DefaultPrivs {
-        job.converge_defaults(host)?
+        task.converge_defaults(host)?
     } else {
-        job.converge_objects(host)?
+        task.converge_objects(host)?
     };
     Ok(outcome.with("queries", sql))
 }
@@ -232,11 +232,11 @@ impl PrivilegeTask<'_> {
         };
         let all_in_schema = self.objects.iter().any(|name| name == "ALL_IN_SCHEMA");
         let class = |kinds: &str, letter: &str| {
-            let which = if all_in_schema { "true".to_string() } else { names("c.relname") };
+            let name_filter = if all_in_schema { "true".to_string() } else { names("c.relname") };
             format!(
                 "SELECT c.relname AS name, pg_catalog.format('%I.%I', n.nspname, c.relname) AS words, coalesce(c.relacl, pg_catalog.acldefault('{letter}', c.relowner)) AS acl \
                  FROM pg_catalog.pg_class c JOIN pg_catalog.pg_namespace n ON n.oid = c.relnamespace \
-                 WHERE c.relkind IN ({kinds}) AND {} AND {which}",
+                 WHERE c.relkind IN ({kinds}) AND {} AND {name_filter}",
                 schema()
             )
         };
@@ -347,7 +347,7 @@ impl PrivilegeTask<'_> {
         objects.sort_by_key(|object| {
             self.objects.iter().position(|name| object["name"].as_str() == Some(name))
         });
-        let all = |key: &str| {
+        let column = |key: &str| {
             objects.iter().filter_map(|o| o[key].as_str().map(str::to_string)).collect::<Vec<_>>()
         };
         let entries = match self.args.kind {
@@ -361,7 +361,7 @@ impl PrivilegeTask<'_> {
             ),
         };
         let rows = self.client.rows(&entries, host)?;
-        Ok((all("name"), all("words"), entries_of(&rows)))
+        Ok((column("name"), column("words"), entries_of(&rows)))
     }
 
     /// Returns a role's name as ACLs list it, resolving `CURRENT_USER` and the like to the login
@@ -380,11 +380,11 @@ impl PrivilegeTask<'_> {
         let kind = self.args.kind;
         let all_in_schema = self.objects.iter().any(|name| name == "ALL_IN_SCHEMA");
         let (names, quoted_names, existing) = self.read_acls(host)?;
-        let fold = |name: &String| name.replace(' ', "");
+        let without_spaces = |name: &String| name.replace(' ', "");
         if let Some(missing) = self
             .objects
             .iter()
-            .find(|o| !all_in_schema && !names.iter().any(|n| fold(n) == fold(o)))
+            .find(|o| !all_in_schema && !names.iter().any(|n| without_spaces(n) == without_spaces(o)))
         {
             return Err(host.defer_failure(Failure::new(format!(
                 "{} \"{missing}\" does not exist",
@@ -393,9 +393,9 @@ impl PrivilegeTask<'_> {
         }
         let privileges = self.privileges(kind);
         let keys = if kind == Kind::Group { &names } else { &quoted_names };
-        let (mut todo, differences) = self.compare_acls(&privileges, keys, &existing);
+        let (mut needed, differences) = self.compare_acls(&privileges, keys, &existing);
         // Return the statement even if nothing has to change.
-        todo.0 |= differences.is_empty();
+        needed.0 |= differences.is_empty();
         let roles: Vec<String> = self.roles.iter().map(|name| role(name)).collect();
         let statements = match (kind, self.args.state) {
             (Kind::Group, State::Absent)
@@ -403,12 +403,12 @@ impl PrivilegeTask<'_> {
             {
                 super::revoke_membership_sql(self.client, &names, self.roles, host)?
             }
-            _ => statements(self.args, kind, &privileges, &quoted_names, &roles, todo),
+            _ => statements(self.args, kind, &privileges, &quoted_names, &roles, needed),
         };
         if !differences.is_empty() {
-            self.apply_and_verify(statements.clone(), &differences, host, |job, host| {
-                let (_, _, existing) = job.read_acls(host)?;
-                Ok(job.compare_acls(&privileges, keys, &existing).1)
+            self.apply_and_verify(statements.clone(), &differences, host, |task, host| {
+                let (_, _, existing) = task.read_acls(host)?;
+                Ok(task.compare_acls(&privileges, keys, &existing).1)
             })?;
         }
         Ok(statements)
@@ -458,14 +458,14 @@ impl PrivilegeTask<'_> {
         ((grant, revoke_grant_option), differences)
     }
 
-    /// Records the change and runs the statements, then fails if `left` still finds a difference.
-    /// Does nothing if this plan already has the same statements.
+    /// Records the change and runs the statements, then fails if `find_differences` still finds a
+    /// difference. Does nothing if this plan already has the same statements.
     fn apply_and_verify(
         &self,
         statements: Vec<String>,
         differences: &[String],
         host: &mut Host,
-        left: impl FnOnce(&PrivilegeTask<'_>, &mut Host) -> Result<Vec<String>, ModuleError>,
+        find_differences: impl FnOnce(&PrivilegeTask<'_>, &mut Host) -> Result<Vec<String>, ModuleError>,
     ) -> Result<(), ModuleError> {
         let name = format!("{} {}", self.args.login_db, statements.join("; "));
         if host.planned_state("database privileges", &name).is_some() {
@@ -481,7 +481,7 @@ impl PrivilegeTask<'_> {
             Change::new(action, "database privileges", name).field("privileges", before, after);
         host.perform_change(change, Value::Bool(true), |host| {
             self.client.execute(&statements, host)?;
-            match left(self, host)?.first() {
+            match find_differences(self, host)?.first() {
                 Some(remaining_difference) => Err(Failure::new(format!(
                     "privileges did not converge: {remaining_difference}, though the server reported no error"
                 ))
@@ -579,9 +579,9 @@ impl PrivilegeTask<'_> {
                 format!("{alter_prefix} REVOKE GRANT OPTION FOR {list} ON {plural} FROM {roles}")
             }));
         }
-        self.apply_and_verify(sql.clone(), &differences, host, |job, host| {
-            let existing = entries_of(&job.client.rows(&query, host)?);
-            Ok(job.compare_acls(privileges, &keys, &existing).1)
+        self.apply_and_verify(sql.clone(), &differences, host, |task, host| {
+            let existing = entries_of(&task.client.rows(&query, host)?);
+            Ok(task.compare_acls(privileges, &keys, &existing).1)
         })?;
         Ok(sql)
     }
@@ -596,7 +596,7 @@ fn entries_of(rows: &[Json]) -> BTreeSet<AclEntry> {
         .collect()
 }
 
-/// Returns the GRANT and REVOKE statements, worded as Ansible's module words them. `todo` says
+/// Returns the GRANT and REVOKE statements, worded as Ansible's module words them. `needed` says
 /// whether to grant, and whether to revoke the grant option.
 fn statements(
     args: &Args,
@@ -604,9 +604,9 @@ fn statements(
     privileges: &[String],
     quoted_names: &[String],
     roles: &[String],
-    todo: (bool, bool),
+    needed: (bool, bool),
 ) -> Vec<String> {
-    let (grant, stop) = todo;
+    let (grant, revoke_grant_option) = needed;
     let (objects, roles, list) = (quoted_names.join(","), roles.join(","), privileges.join(","));
     let (what, option) = match kind {
         Kind::Group => (objects, "ADMIN OPTION"),
@@ -627,7 +627,7 @@ fn statements(
             let grant = grant.then(|| format!("GRANT {what} TO {roles}{grant_option_clause};"));
             grant
                 .into_iter()
-                .chain(stop.then(|| format!("REVOKE {option} FOR {what} FROM {roles};")))
+                .chain(revoke_grant_option.then(|| format!("REVOKE {option} FOR {what} FROM {roles};")))
                 .collect()
         }
     }

@@ -113,8 +113,8 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
 }
 
 /// Builds the `psql` script that runs the queries with CSV output, markers between the results and
-/// the column types of each. `reads` makes the transaction read-only.
-fn script(args: &Args, queries: &[String], reads: bool) -> String {
+/// the column types of each. `read_only` makes the transaction read-only.
+fn script(args: &Args, queries: &[String], read_only: bool) -> String {
     let mut out = String::from(
         "\\set QUIET off\n\\pset format csv\n\\pset tuples_only off\n\\pset footer off\n",
     );
@@ -133,7 +133,7 @@ fn script(args: &Args, queries: &[String], reads: bool) -> String {
             path.iter().map(|s| super::identifier(s)).collect::<Vec<_>>().join(", ")
         );
     }
-    if reads {
+    if read_only {
         out += "BEGIN READ ONLY;\n";
     } else if !args.autocommit {
         out += "BEGIN;\n";
@@ -150,7 +150,7 @@ fn script(args: &Args, queries: &[String], reads: bool) -> String {
         out += &format!("\\echo {RESULT_SEPARATOR}\n{query}\n;\n");
     }
     out += &format!("\\echo {RESULT_SEPARATOR}\n");
-    out + if reads || !args.autocommit { "COMMIT;\n" } else { "" }
+    out + if read_only || !args.autocommit { "COMMIT;\n" } else { "" }
 }
 
 /// The result of one statement.
@@ -162,7 +162,7 @@ struct StatementResult {
 }
 
 impl StatementResult {
-    /// Splits the output of the `psql` script into one answer for each query.
+    /// Splits the output of the `psql` script into one result for each query.
     fn all(text: &str, queries: &[String]) -> Vec<StatementResult> {
         let parts: Vec<&str> = text.split(&format!("{RESULT_SEPARATOR}\n")).collect();
         // The parts are a preamble, two for each query, and a trailer.
@@ -435,8 +435,8 @@ fn is_read_only(query: &str) -> bool {
     let (upper, words) =
         (query.trim_start_matches(['(', ' ', '\n', '\t']).to_uppercase(), spaced_words(query));
     let word = upper.split(|c: char| !c.is_ascii_alphabetic()).next().unwrap_or_default();
-    let one = !query.trim().trim_end_matches(';').contains(';');
-    one && matches!(word, "SELECT" | "SHOW" | "VALUES" | "TABLE")
+    let is_single_statement = !query.trim().trim_end_matches(';').contains(';');
+    is_single_statement && matches!(word, "SELECT" | "SHOW" | "VALUES" | "TABLE")
         && !SIDE_EFFECT_KEYWORDS
             .iter()
             .any(|keyword| upper.contains(keyword) || words.contains(keyword))
@@ -447,7 +447,7 @@ fn reject_meta_commands(query: &str) -> Result<(), ModuleError> {
     let chars: Vec<char> = query.chars().collect();
     let mut n = 0;
     while n < chars.len() {
-        let rest = |from: usize, end: &[char]| {
+        let skip_past = |from: usize, end: &[char]| {
             (from..chars.len())
                 .find(|at| chars[*at..].starts_with(end))
                 .map_or(chars.len(), |at| at + end.len())
@@ -466,13 +466,13 @@ fn reject_meta_commands(query: &str) -> Result<(), ModuleError> {
                 }
                 at + 1
             }
-            '-' if chars.get(n + 1) == Some(&'-') => rest(n, &['\n']),
-            '/' if chars.get(n + 1) == Some(&'*') => rest(n + 2, &['*', '/']),
+            '-' if chars.get(n + 1) == Some(&'-') => skip_past(n, &['\n']),
+            '/' if chars.get(n + 1) == Some(&'*') => skip_past(n + 2, &['*', '/']),
             '$' => {
                 let end = (n + 1..chars.len())
                     .find(|at| !(chars[*at].is_alphanumeric() || chars[*at] == '_'));
                 match end.filter(|at| chars[*at] == '$') {
-                    Some(end) => rest(end + 1, &chars[n..=end]),
+                    Some(end) => skip_past(end + 1, &chars[n..=end]),
                     None => n + 1,
                 }
             }

@@ -47,7 +47,7 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
     let key = format!("{} {}", args.login_db, args.name);
     let existing = match host.planned_state("database schema", &key) {
         Some(Value::Null) => None,
-        Some(known) => Some(known.to_json()),
+        Some(planned_state) => Some(planned_state.to_json()),
         None => {
             let query = format!(
                 "SELECT pg_catalog.pg_get_userbyid(nspowner) AS owner, pg_catalog.obj_description(oid, 'pg_namespace') AS comment \

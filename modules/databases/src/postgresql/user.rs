@@ -212,13 +212,13 @@ fn parse_flags(text: &str) -> Result<Vec<(&'static str, &'static str, bool)>, Mo
     words
         .map(|word| {
             let upper = word.to_uppercase();
-            let all = FLAGS.iter().find_map(|(flag, column)| match upper.strip_prefix("NO") {
+            let parsed = FLAGS.iter().find_map(|(flag, column)| match upper.strip_prefix("NO") {
                 _ if upper == *flag => Some((*flag, *column, true)),
                 Some(rest) if rest == *flag => Some((*flag, *column, false)),
                 _ => None,
             });
             let known = FLAGS.iter().map(|(flag, _)| *flag).collect::<Vec<_>>().join(", ");
-            all.ok_or_else(|| {
+            parsed.ok_or_else(|| {
                 Failure::new(format!("Invalid role_attr_flags specified: {word}"))
                     .hint(format!("valid flags: {known}, each optionally prefixed with NO"))
                     .into()
@@ -233,7 +233,8 @@ fn read_role(args: &Args, client: &Client, host: &mut Host) -> Result<Option<Jso
 }
 
 /// Returns the SQL query for the role's attributes. It includes the password hash only if that is
-/// to be compared and, as a check on the server shows, may be read.
+/// to be compared and, as a check on the server shows, may be read. The column `hidden` is true if
+/// reading the hash is denied, and `expires_so` if the role's expiry matches the task.
 fn role_query(args: &Args, client: &Client, host: &mut Host) -> Result<String, ModuleError> {
     let compare_password = args.password.is_some() && !args.no_password_changes;
     // Only a superuser may read the password hashes.
@@ -245,12 +246,12 @@ fn role_query(args: &Args, client: &Client, host: &mut Host) -> Result<String, M
         true => "(SELECT a.rolpassword FROM pg_catalog.pg_authid a WHERE a.oid = r.oid)",
         false => "NULL::text",
     };
-    let same = args.expires.as_ref().map_or("true".to_string(), |expires| {
+    let expiry_matches = args.expires.as_ref().map_or("true".to_string(), |expires| {
         format!("coalesce(r.rolvaliduntil, 'infinity') = {}::timestamptz", literal(expires))
     });
     Ok(format!(
         "SELECT r.rolsuper, r.rolinherit, r.rolcreaterole, r.rolcreatedb, r.rolcanlogin, r.rolreplication, r.rolbypassrls, \
-         r.rolconnlimit, r.rolvaliduntil, {same} AS expires_so, {password} AS password, {hidden} AS hidden, \
+         r.rolconnlimit, r.rolvaliduntil, {expiry_matches} AS expires_so, {password} AS password, {hidden} AS hidden, \
          pg_catalog.shobj_description(r.oid, 'pg_authid') AS comment, \
          (SELECT s.setconfig FROM pg_catalog.pg_db_role_setting s WHERE s.setrole = r.oid AND s.setdatabase = 0) AS config \
          FROM pg_catalog.pg_roles r WHERE r.rolname = {}",
@@ -444,8 +445,8 @@ fn placeholder_hash(user: &str, password: &str) -> String {
     }
 }
 
-/// Returns true if the stored MD5 or SCRAM hash `stored` matches this password, which may itself be a
-/// hash.
+/// Returns true if the stored MD5 or SCRAM hash `stored` matches this password, which may itself be
+/// a hash.
 fn password_matches(user: &str, password: &str, stored: &str) -> bool {
     if password.is_empty() || stored.is_empty() || is_hash(password) {
         return password == stored;

@@ -388,40 +388,40 @@ fn password_matches(user: &Json, password: &str) -> bool {
     }
 }
 
-fn request(to: &Request, method: &str, path: &[&str], body: Option<Json>) -> Request {
+fn request(base_request: &Request, method: &str, path: &[&str], body: Option<Json>) -> Request {
     let path: Vec<String> = path.iter().map(|part| escaped(part)).collect();
     Request {
-        url: format!("{}/api/{}", to.url, path.join("/")),
+        url: format!("{}/api/{}", base_request.url, path.join("/")),
         method: method.into(),
         headers: vec![("Content-Type".into(), "application/json".into())],
         body: body.map(|json| json.to_string().into_bytes()),
-        ..to.clone()
+        ..base_request.clone()
     }
 }
 
 /// Sends a GET to the management API and returns the JSON. Fails unless the status is 200.
-fn api_get(to: &Request, path: &[&str], host: &mut Host) -> Result<Json, ModuleError> {
-    let response = host.question(&request(to, "GET", path, None))?;
+fn api_get(base_request: &Request, path: &[&str], host: &mut Host) -> Result<Json, ModuleError> {
+    let response = host.question(&request(base_request, "GET", path, None))?;
     let json = serde_json::from_slice(&response.body).unwrap_or_default();
     if response.status == Some(200) {
         Ok(json)
     } else {
-        Err(host.defer_failure(api_failure(to, response.status, &json)))
+        Err(host.defer_failure(api_failure(base_request, response.status, &json)))
     }
 }
 
 /// Sends a request that changes something to the management API, and fails unless the status is
 /// 2xx. In a plan, sends nothing.
 fn api_write(
-    to: &Request,
+    base_request: &Request,
     method: &str,
     path: &[&str],
     body: Option<Json>,
     host: &mut Host,
 ) -> Result<(), ModuleError> {
-    match host.http_modify(&request(to, method, path, body))? {
+    match host.http_modify(&request(base_request, method, path, body))? {
         Some(response) if !matches!(response.status, Some(200..=299)) => Err(api_failure(
-            to,
+            base_request,
             response.status,
             &serde_json::from_slice(&response.body).unwrap_or_default(),
         )
@@ -430,12 +430,12 @@ fn api_write(
     }
 }
 
-fn api_failure(to: &Request, status: Option<u16>, json: &Json) -> Failure {
+fn api_failure(base_request: &Request, status: Option<u16>, json: &Json) -> Failure {
     let reason =
         ["reason", "error"].iter().find_map(|key| json[*key].as_str()).unwrap_or("no reason given");
     Failure::new(format!(
         "the broker at {} rejected the request: {} {reason}",
-        to.url,
+        base_request.url,
         status.unwrap_or(0)
     ))
 }

@@ -40,7 +40,7 @@ module! {
 fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
     let candidate_paths = match &args.prefix {
         Some(prefix) => {
-            ["bin", "sbin"].map(|folder| format!("{prefix}/{folder}/rabbitmq-plugins")).to_vec()
+            ["bin", "sbin"].map(|directory| format!("{prefix}/{directory}/rabbitmq-plugins")).to_vec()
         }
         None => vec!["rabbitmq-plugins".to_string()],
     };
@@ -57,7 +57,7 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
             args.names.iter().filter(|name| currently_enabled.contains(name)).cloned().collect(),
         ),
         State::Enabled => {
-            let others = currently_enabled
+            let unlisted = currently_enabled
                 .iter()
                 .filter(|name| !args.new_only && !args.names.contains(name));
             (
@@ -66,12 +66,12 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
                     .filter(|name| !currently_enabled.contains(name))
                     .cloned()
                     .collect(),
-                others.cloned().collect(),
+                unlisted.cloned().collect(),
             )
         }
     };
     // Enable first, so that an unknown name fails the task before any plugin is disabled.
-    for (verb, names, word) in
+    for (verb, names, new_state) in
         [("enable", &to_enable, "enabled"), ("disable", &to_disable, "disabled")]
     {
         if names.is_empty() {
@@ -80,9 +80,9 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
         let broker = format!("--{}", args.broker_state.word());
         let argv =
             [program.as_str(), verb, &broker].into_iter().chain(names.iter().map(String::as_str));
-        let other = if word == "enabled" { "disabled" } else { "enabled" };
+        let old_state = if new_state == "enabled" { "disabled" } else { "enabled" };
         let steps: Vec<_> =
-            names.iter().map(|name| (name.clone(), Value::str(other), Value::str(word))).collect();
+            names.iter().map(|name| (name.clone(), Value::str(old_state), Value::str(new_state))).collect();
         host.converge_together(
             (KIND, "state"),
             &steps,

@@ -96,7 +96,7 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
     let shown_name = broker.resource_name(name);
     let outcome = Outcome::new().with("user", name).with("state", args.state.word());
     let existing = match host.planned_state(KIND, &shown_name) {
-        Some(known) => serde_json::from_value(known.to_json()).ok(),
+        Some(planned_state) => serde_json::from_value(planned_state.to_json()).ok(),
         None => read_account(broker, name, host)?,
     };
     host.declare(KIND, &shown_name, args.state == State::Absent);
@@ -151,8 +151,8 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
     }
     let before = before.unwrap_or_default();
     let wanted = desired_account(args, &before)?;
-    let rules = |account: &Account| account.tags.contains("administrator");
-    if broker.is_login(name) && rules(&before) && !rules(&wanted) {
+    let is_administrator = |account: &Account| account.tags.contains("administrator");
+    if broker.is_login(name) && is_administrator(&before) && !is_administrator(&wanted) {
         let message = format!(
             "{name} is this task's login user and would no longer be an administrator, so further requests as that user would fail"
         );
@@ -303,7 +303,7 @@ fn permission_operations<'a>(
     }
     for (vhost, exchanges) in &wanted.topics {
         for (exchange, patterns) in exchanges {
-            if before.topics.get(vhost).and_then(|known| known.get(exchange)) != Some(patterns) {
+            if before.topics.get(vhost).and_then(|planned_state| planned_state.get(exchange)) != Some(patterns) {
                 operations.push(Operation::SetTopicPermissions(vhost, name, exchange, patterns));
             }
         }

@@ -23,14 +23,14 @@ fn repeated(text: &[u8], length: usize) -> Vec<u8> {
 /// Computes the SHA-256 crypt hash of a password, in crypt's Base64, without prefix or salt.
 fn crypt(password: &[u8], salt: &[u8], rounds: u32) -> String {
     let length = password.len();
-    let other = digest(&[password, salt, password]);
-    let mut first = [password, salt, &repeated(&other, length)].concat();
+    let alternate_digest = digest(&[password, salt, password]);
+    let mut initial_input = [password, salt, &repeated(&alternate_digest, length)].concat();
     let mut bits = length;
     while bits > 0 {
-        first.extend_from_slice(if bits & 1 == 1 { &other } else { password });
+        initial_input.extend_from_slice(if bits & 1 == 1 { &alternate_digest } else { password });
         bits >>= 1;
     }
-    let mut state = digest(&[&first]);
+    let mut state = digest(&[&initial_input]);
     let password = repeated(&digest(&[&password.repeat(length)]), length);
     let salt = repeated(&digest(&[&salt.repeat(16 + usize::from(state[0]))]), salt.len());
     for round in 0..rounds {
