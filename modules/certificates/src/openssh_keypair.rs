@@ -140,9 +140,9 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
         );
     };
     host.files().converge(&path, &private_desired)?;
-    let known =
+    let existing_comment =
         public.filter(|public| public.key == key).map(|public| public.comment).unwrap_or_default();
-    let public = SshPublicKey { key, comment: args.comment.clone().unwrap_or(known) };
+    let public = SshPublicKey { key, comment: args.comment.clone().unwrap_or(existing_comment) };
     host.edit(&public_path, Content::of(public.line().into_bytes()), public_desired, false, None)?;
     with_public_key(outcome, &public, host)
 }
@@ -270,8 +270,8 @@ fn inspect_public_key(key: &str, host: &mut Host) -> Result<(i64, String, String
     Ok((bits, words.get(1).copied().unwrap_or_default().to_string(), word(words.last())))
 }
 
-/// Generates the key pair and writes it to `path` and `public_path`. Returns the public key; `None` in a
-/// plan.
+/// Generates the key pair and writes it to `path` and `public_path`. Returns the public key; `None`
+/// in a plan.
 fn write_new_pair(
     args: &Args,
     size: i64,
@@ -280,15 +280,15 @@ fn write_new_pair(
     desired: [Desired; 2],
     host: &mut Host,
 ) -> Result<Option<SshPublicKey>, ModuleError> {
-    let [of_private, of_public] = desired;
+    let [private_desired, public_desired] = desired;
     let mut public = None;
-    host.write_generated(path, of_private, false, "ssh-keygen", |host| {
+    host.write_generated(path, private_desired, false, "ssh-keygen", |host| {
         let (private, line) = generate(args, size, host)?;
         public = Some(SshPublicKey::parse(&line));
         Ok(private)
     })?;
     let line = public.as_ref().map(SshPublicKey::line).unwrap_or_default();
-    host.write_generated(public_path, of_public, false, "ssh-keygen", |_| Ok(line.into_bytes()))?;
+    host.write_generated(public_path, public_desired, false, "ssh-keygen", |_| Ok(line.into_bytes()))?;
     Ok(public)
 }
 

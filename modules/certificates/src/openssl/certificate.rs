@@ -226,8 +226,8 @@ pub(super) fn with_certificate_details(certificate: &[u8], outcome: Outcome) -> 
     known.fold(outcome, |outcome, (name, value)| outcome.with(name, value))
 }
 
-/// Signs a certificate from the arguments without writing it, self-signed or by the CA, and returns it
-/// as PEM. Returns `None` in a plan that has yet to create one of its input files.
+/// Signs a certificate from the arguments without writing it, self-signed or by the CA, and returns
+/// it as PEM. Returns `None` in a plan that has yet to create one of its input files.
 pub(super) fn sign_candidate(
     args: &Args,
     self_signed: bool,
@@ -256,7 +256,7 @@ pub(super) fn sign_candidate(
         }
     };
     let request = load_csr(args, self_signed, &key, host)?;
-    let names = if self_signed {
+    let key_id_policy = if self_signed {
         args.selfsigned_create_subject_key_identifier
     } else {
         args.ownca_create_subject_key_identifier
@@ -265,7 +265,7 @@ pub(super) fn sign_candidate(
         .unwrap_or_default()
         .contains("Subject Key Identifier");
     let mut extensions = Vec::new();
-    match names {
+    match key_id_policy {
         KeyName::Always => extensions.push("subjectKeyIdentifier=hash"),
         KeyName::IfNotProvided if !csr_has_key_id => extensions.push("subjectKeyIdentifier=hash"),
         KeyName::Never if !csr_has_key_id => {
@@ -281,13 +281,13 @@ pub(super) fn sign_candidate(
             }
         }
     }
-    let (digest, from, to) = match self_signed {
+    let (digest, not_before, not_after) = match self_signed {
         true => (&args.selfsigned_digest, &args.selfsigned_not_before, &args.selfsigned_not_after),
         false => (&args.ownca_digest, &args.ownca_not_before, &args.ownca_not_after),
     };
     let now = SystemTime::now().duration_since(UNIX_EPOCH).unwrap_or_default().as_secs() as i64;
-    let (from, to) = (resolve_time(from, now)?, resolve_time(to, now)?);
-    key.with_key_file(host, |host, key_file, pass| {
+    let (not_before, not_after) = (resolve_time(not_before, now)?, resolve_time(not_after, now)?);
+    key.with_key_file(host, |host, key_file, passphrase_args| {
         with_ca_config(&extensions, host, |host, config| {
             let mut openssl_args = vec![
                 "ca",
@@ -303,13 +303,13 @@ pub(super) fn sign_candidate(
                 "-md",
                 digest,
                 "-startdate",
-                &from,
+                &not_before,
                 "-enddate",
-                &to,
+                &not_after,
                 "-keyfile",
                 key_file,
             ]);
-            openssl_args.extend(pass);
+            openssl_args.extend(passphrase_args);
             let run = |host: &mut Host, extra: &[&str]| {
                 let openssl_args: Vec<&str> = openssl_args.iter().chain(extra).copied().collect();
                 let output =
@@ -353,9 +353,9 @@ fn with_ca_config<T>(
     work: impl FnOnce(&mut Host, &str) -> Result<T, ModuleError>,
 ) -> Result<T, ModuleError> {
     host.with_private_file("index", b"", |host, index| {
-        let (index, folder) = (index.display(), index.parent().unwrap_or(index).display());
+        let (index, directory) = (index.display(), index.parent().unwrap_or(index).display());
         let config = format!(
-            "[ca]\ndefault_ca=own\n[own]\ndatabase={index}\nnew_certs_dir={folder}\nrand_serial=yes\nunique_subject=no\nemail_in_dn=yes\n\
+            "[ca]\ndefault_ca=own\n[own]\ndatabase={index}\nnew_certs_dir={directory}\nrand_serial=yes\nunique_subject=no\nemail_in_dn=yes\n\
              policy=any\ncopy_extensions=copyall\nx509_extensions=ext\n[any]\n[ext]\n{}\n",
             extensions.join("\n")
         );
@@ -384,13 +384,13 @@ fn load_csr(
         ));
     }
     let config = "[req]\nprompt=no\ndistinguished_name=dn\n[dn]\n";
-    key.with_key_file(host, |host, file, pass| {
+    key.with_key_file(host, |host, file, passphrase_args| {
         host.with_private_file("request.cnf", config.as_bytes(), |host, config| {
             let config = config.display().to_string();
             let openssl_args: Vec<&str> =
                 ["req", "-new", "-batch", "-key", file, "-config", &config, "-subj", "/"]
                     .into_iter()
-                    .chain(pass.iter().copied())
+                    .chain(passphrase_args.iter().copied())
                     .collect();
             Ok(host
                 .query(&openssl(&openssl_args, key.passphrase, None))?
@@ -464,11 +464,11 @@ fn normalized_text(
 }
 
 /// Normalises the output of `openssl x509 -text` for comparing: drops the serial number, the
-/// signature and, if `timeless`, the validity, and sorts the extensions.
-fn normalize(text: &str, timeless: bool) -> String {
+/// signature and, if `ignore_timestamps`, the validity, and sorts the extensions.
+fn normalize(text: &str, ignore_timestamps: bool) -> String {
     let mut out: Vec<String> = Vec::new();
     // Index of the first extension. Each extension is a heading and its indented lines.
-    let mut extensions = None;
+    let mut extensions_start = None;
     let mut lines = text.lines().peekable();
     while let Some(line) = lines.next() {
         let word = line.trim_start();
@@ -483,20 +483,20 @@ fn normalize(text: &str, timeless: bool) -> String {
             }
         } else if line.starts_with("    Signature Algorithm:") && !line.starts_with("        ") {
             break;
-        } else if timeless && (word.starts_with("Not Before") || word.starts_with("Not After")) {
+        } else if ignore_timestamps && (word.starts_with("Not Before") || word.starts_with("Not After")) {
             continue;
-        } else if extensions.is_some() && line.starts_with("                ") {
+        } else if extensions_start.is_some() && line.starts_with("                ") {
             // A continuation line of the previous extension.
             let before = out.pop().unwrap_or_default();
             out.push(before + "\n" + line);
         } else {
             out.push(line.to_string());
-            extensions = extensions.or((word == "X509v3 extensions:").then_some(out.len()));
+            extensions_start = extensions_start.or((word == "X509v3 extensions:").then_some(out.len()));
         }
     }
     // The order of extensions has no meaning and depends on the program that issued the
     // certificate.
-    let from = extensions.unwrap_or(out.len());
+    let from = extensions_start.unwrap_or(out.len());
     out[from..].sort();
     out.join("\n")
 }

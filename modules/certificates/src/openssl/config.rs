@@ -100,12 +100,12 @@ fn name_constraints_der(args: &Args) -> Result<Option<Vec<u8>>, ModuleError> {
     for (tag, names) in
         [(0xa0, &args.name_constraints_permitted), (0xa1, &args.name_constraints_excluded)]
     {
-        let each = names
+        let subtrees = names
             .iter()
             .flatten()
             .map(|name| Ok(element(SEQUENCE, &general_name(name)?)))
             .collect::<Result<Vec<_>, ModuleError>>()?;
-        trees.extend((!each.is_empty()).then(|| constructed(tag, each)));
+        trees.extend((!subtrees.is_empty()).then(|| constructed(tag, subtrees)));
     }
     Ok((!trees.is_empty()).then(|| constructed(SEQUENCE, trees)))
 }
@@ -145,17 +145,17 @@ fn distribution_point_der(point: &Map) -> Result<Vec<u8>, ModuleError> {
     }
     let mut parts = Vec::new();
     for (key, given) in point.iter().filter(|(_, given)| !matches!(given, Value::Null)) {
-        let all: Vec<String> = given
+        let values: Vec<String> = given
             .as_list()
             .unwrap_or(std::slice::from_ref(given))
             .iter()
             .map(ToString::to_string)
             .collect();
         parts.push(match key.as_str().unwrap_or_default() {
-            "full_name" => element(0xa0, &general_names(0xa0, &all)?),
+            "full_name" => element(0xa0, &general_names(0xa0, &values)?),
             "relative_name" => {
                 let mut relative = Vec::new();
-                for name in &all {
+                for name in &values {
                     relative.extend(
                         directory_name(name, name)?
                             .iter()
@@ -166,12 +166,12 @@ fn distribution_point_der(point: &Map) -> Result<Vec<u8>, ModuleError> {
                 relative.sort();
                 element(0xa0, &constructed(0xa1, relative))
             }
-            "reasons" => element(0x81, &reason_bits(&all)?),
-            "crl_issuer" => general_names(0xa2, &all)?,
+            "reasons" => element(0x81, &reason_bits(&values)?),
+            "crl_issuer" => general_names(0xa2, &values)?,
             other => {
                 let hint = "valid keys: full_name, relative_name, crl_issuer, reasons";
                 return Err(Failure::new(format!(
-                    "crl_distribution_points: {other:?} is not known"
+                    "crl_distribution_points: unknown key {other:?}"
                 ))
                 .hint(hint)
                 .into());
@@ -191,14 +191,14 @@ fn name_config_lines(name: &[(String, String)]) -> Result<Vec<String>, ModuleErr
             true => {
                 Err(ModuleError::failed(format!("subject: {part:?} is not a known subject field")))
             }
-            false => Ok(format!("{n}.{part}={}", value(text))),
+            false => Ok(format!("{n}.{part}={}", escape_value(text))),
         }
     };
     name.iter().enumerate().map(line).collect()
 }
 
 /// Escapes a value for an openssl configuration file; line breaks become spaces.
-fn value(text: &str) -> String {
+fn escape_value(text: &str) -> String {
     let mut out = String::new();
     for c in text.chars() {
         if matches!(c, '\\' | '$' | '#' | '"' | '\'' | '`') {
@@ -228,7 +228,7 @@ fn reason_bits(words: &[String]) -> Result<Vec<u8>, ModuleError> {
     for word in words {
         let at =
             WORDS.iter().position(|known| known == word && !word.is_empty()).ok_or_else(|| {
-                Failure::new(format!("reasons: {word:?} is not known"))
+                Failure::new(format!("reasons: unknown reason {word:?}"))
                     .hint(format!("valid values: {}", WORDS[1..].join(", ")))
             })?;
         bits |= 0x8000 >> at;

@@ -33,7 +33,7 @@ arguments! {
 module! {
     name: "openssl_privatekey_convert", collection: "community.crypto", aliases: [], effects: Local,
     doc: "Writes a copy of a private key in another format or with another passphrase. An \
-          existing file is kept if it holds the same key in the requested format. Raw keys are \
+          existing file is kept if it contains the same key in the requested format. Raw keys are \
           identified by length: 32 bytes is Ed25519, 57 is Ed448 and 56 is X448. Keys never \
           appear in output.",
     examples: [r#"{"src_path": "/scratch/none.pem", "dest_path": "/scratch/key.pem", "format": "pkcs8"}"#],
@@ -74,7 +74,7 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
     };
     let existing = host.files().read(&path)?;
     let same = match (&existing, &generated) {
-        (Some(existing), Some((form, key, _))) => contains_key(existing, form, key, host)?,
+        (Some(existing), Some((key_format, key, _))) => contains_key(existing, key_format, key, host)?,
         _ => host.is_generated_during_apply(&path),
     };
     let generate_content =
@@ -90,8 +90,8 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
     )
 }
 
-/// Converts a private key as the task asks. Returns the target form, the key as unencrypted PKCS
-/// #8, and the key in the target form.
+/// Converts a private key as the task asks. Returns the target format, the key as unencrypted PKCS
+/// #8, and the key in the target format.
 fn convert_key<'a>(
     args: &'a Args,
     key: &[u8],
@@ -105,25 +105,25 @@ fn convert_key<'a>(
         Format::Pkcs8 => forms::Format::Pkcs8,
         Format::Raw => forms::Format::Raw,
     };
-    let form = KeyFormat::new(kind, format, args.dest_passphrase.as_deref());
-    form.check()?;
+    let key_format = KeyFormat::new(kind, format, args.dest_passphrase.as_deref());
+    key_format.check()?;
     let key = decrypt_to_pkcs8(kind, key, args.src_passphrase.as_deref(), host)?;
-    let written = form.write(key.clone(), host)?;
-    Ok((form, key, written))
+    let encoded_key = key_format.write(key.clone(), host)?;
+    Ok((key_format, key, encoded_key))
 }
 
-/// Returns true if the existing file holds `key` in this form and with this passphrase.
+/// Returns true if the existing file contains `key` in this format and with this passphrase.
 fn contains_key(
     existing: &[u8],
-    form: &KeyFormat<'_>,
+    key_format: &KeyFormat<'_>,
     key: &[u8],
     host: &mut Host,
 ) -> Result<bool, ModuleError> {
-    let is_locked = String::from_utf8_lossy(existing).contains("ENCRYPTED");
-    if !form.matches_key(existing) || is_locked != form.passphrase.is_some() {
+    let is_encrypted = String::from_utf8_lossy(existing).contains("ENCRYPTED");
+    if !key_format.matches_key(existing) || is_encrypted != key_format.passphrase.is_some() {
         return Ok(false);
     }
-    Ok(decrypt_to_pkcs8(form.kind, existing, form.passphrase, host)
+    Ok(decrypt_to_pkcs8(key_format.kind, existing, key_format.passphrase, host)
         .is_ok_and(|decrypted| decrypted == key))
 }
 

@@ -1,7 +1,7 @@
 //! The `x509_crl` module: manages certificate revocation lists (CRLs).
 
 use super::csr::name_attributes;
-use super::signature::{has_signed, kind, sign};
+use super::signature::{verify_signature, kind, sign};
 use super::{Key, converge_generated_file, remove_output_file};
 use crate::x509::asn1::decode::{BITS, BYTES, DerReader, SEQUENCE, decoded, pem};
 use crate::x509::asn1::encode::{
@@ -148,9 +148,9 @@ struct Entry {
 
 fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
     let path = host.resolve(&args.path)?;
-    let location = args.privatekey_path.as_ref().map(|path| path.display().to_string());
+    let key_path = args.privatekey_path.as_ref().map(|path| path.display().to_string());
     let outcome =
-        Outcome::new().with("filename", path.display().to_string()).with("privatekey", location);
+        Outcome::new().with("filename", path.display().to_string()).with("privatekey", key_path);
     if args.state == State::Absent {
         return remove_output_file(
             &path,
@@ -207,30 +207,30 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
         )?;
         return Ok(with_unknown_crl(args, outcome));
     };
-    let list = build_unsigned(args, &issuer, old.as_deref(), &public, host)?;
+    let unsigned_crl = build_unsigned(args, &issuer, old.as_deref(), &public, host)?;
     let keep_existing = match &old {
         _ if planned => true,
         Some(old) => {
             !args.force
-                && has_same_content(args, old, &list)?
+                && has_same_content(args, old, &unsigned_crl)?
                 && is_signed(args, old, &public, host)?
         }
         None => false,
     };
-    let form = |der: Vec<u8>| {
+    let encode = |der: Vec<u8>| {
         if args.format == Format::Pem { pem("X509 CRL", &der).into_bytes() } else { der }
     };
-    let is_text = existing.as_deref().is_some_and(|existing| existing.starts_with(b"-----BEGIN"));
+    let is_pem = existing.as_deref().is_some_and(|existing| existing.starts_with(b"-----BEGIN"));
     let generate_content = |host: &mut Host| match old.filter(|_| keep_existing) {
-        Some(old) => Ok(form(old)),
+        Some(old) => Ok(encode(old)),
         None => {
-            let signature = host.with_private_file("list", &list.tbs_der, |host, file| {
+            let signature = host.with_private_file("list", &unsigned_crl.tbs_der, |host, file| {
                 sign(&key, &args.digest, file, host)
             })?;
-            Ok(form(list.to_der(&signature)))
+            Ok(encode(unsigned_crl.to_der(&signature)))
         }
     };
-    let keep_content = planned || keep_existing && is_text == (args.format == Format::Pem);
+    let keep_content = planned || keep_existing && is_pem == (args.format == Format::Pem);
     let outcome = converge_generated_file(
         &path,
         args.desired(),
@@ -296,14 +296,14 @@ fn check(args: &Args) -> Result<Vec<(String, String)>, ModuleError> {
 }
 
 /// An unsigned CRL.
-struct List {
+struct UnsignedCrl {
     /// The bytes to sign (`TBSCertList`).
     tbs_der: Vec<u8>,
     algorithm: Vec<u8>,
     entries: Vec<Entry>,
 }
 
-impl List {
+impl UnsignedCrl {
     /// Returns the complete CRL as DER, with this signature.
     fn to_der(&self, signature: &[u8]) -> Vec<u8> {
         let signature = element(BITS, &[&[0], signature].concat());
@@ -319,7 +319,7 @@ fn build_unsigned(
     old: Option<&[u8]>,
     public: &[u8],
     host: &mut Host,
-) -> Result<List, ModuleError> {
+) -> Result<UnsignedCrl, ModuleError> {
     let now = SystemTime::now().duration_since(UNIX_EPOCH).unwrap_or_default().as_secs() as i64;
     let old: Vec<Entry> = old
         .map(entries)
@@ -361,7 +361,7 @@ fn build_unsigned(
     if !listed.is_empty() {
         parts.push(constructed(SEQUENCE, listed.iter().map(|entry| entry.der.clone())));
     }
-    Ok(List { tbs_der: constructed(SEQUENCE, parts), algorithm, entries: listed })
+    Ok(UnsignedCrl { tbs_der: constructed(SEQUENCE, parts), algorithm, entries: listed })
 }
 
 /// Returns the fields of a CRL entry without `revocation_date`.
@@ -405,7 +405,7 @@ fn entry(
     host: &mut Host,
 ) -> Result<Entry, ModuleError> {
     let mut extensions = Vec::new();
-    let mut extend = |oid: &str, is_critical: bool, value: Vec<u8>| {
+    let mut add_extension = |oid: &str, is_critical: bool, value: Vec<u8>| {
         let critical = if is_critical { element(0x01, &[0xff]) } else { Vec::new() };
         extensions.push(constructed(
             SEQUENCE,
@@ -413,14 +413,14 @@ fn entry(
         ));
     };
     if let Some(issuer) = &revoked.issuer {
-        extend("2.5.29.29", revoked.issuer_critical, general_names(SEQUENCE, issuer)?);
+        add_extension("2.5.29.29", revoked.issuer_critical, general_names(SEQUENCE, issuer)?);
     }
     if let Some(reason) = revoked.reason {
         let number = REASONS.iter().position(|known| *known == reason.word()).unwrap_or_default();
-        extend("2.5.29.21", revoked.reason_critical, element(0x0a, &[number as u8]));
+        add_extension("2.5.29.21", revoked.reason_critical, element(0x0a, &[number as u8]));
     }
     if let Some(invalid_since) = &revoked.invalidity_date {
-        extend(
+        add_extension(
             "2.5.29.24",
             revoked.invalidity_date_critical,
             element(0x18, resolve_time(invalid_since, now)?.as_bytes()),
@@ -485,7 +485,7 @@ fn serial(
 }
 
 /// Returns true if the existing CRL has the same content as the new one.
-fn has_same_content(args: &Args, old: &[u8], new: &List) -> Result<bool, Unreadable> {
+fn has_same_content(args: &Args, old: &[u8], new: &UnsignedCrl) -> Result<bool, Unreadable> {
     let (actual, wanted) = (describe(old, false)?, describe(&new.to_der(&[]), false)?);
     let ignored =
         |name: &str| name == "issuer" || args.ignore_timestamps && name.ends_with("_update");
@@ -498,28 +498,28 @@ fn has_same_content(args: &Args, old: &[u8], new: &List) -> Result<bool, Unreada
         }
         _ => value.clone(),
     };
-    let same = actual.iter().zip(&wanted).all(|((name, actual_value), (_, other))| {
-        ignored(name) || sorted(name, actual_value) == sorted(name, other)
+    let same = actual.iter().zip(&wanted).all(|((name, actual_value), (_, wanted_value))| {
+        ignored(name) || sorted(name, actual_value) == sorted(name, wanted_value)
     });
-    let all = |entries: Vec<Vec<u8>>| std::collections::BTreeSet::from_iter(entries);
+    let to_set = |entries: Vec<Vec<u8>>| std::collections::BTreeSet::from_iter(entries);
     Ok(same
-        && all(entries(old).into_iter().map(|(_, der)| der).collect())
-            == all(new.entries.iter().map(|entry| entry.der.clone()).collect()))
+        && to_set(entries(old).into_iter().map(|(_, der)| der).collect())
+            == to_set(new.entries.iter().map(|entry| entry.der.clone()).collect()))
 }
 
 /// Returns true if the CRL's signature verifies with the key `public`.
 fn is_signed(
     args: &Args,
-    list: &[u8],
+    crl_der: &[u8],
     public: &[u8],
     host: &mut Host,
 ) -> Result<bool, ModuleError> {
     let parts =
-        DerReader(list).next().map(|all| all.children().collect::<Vec<_>>()).unwrap_or_default();
+        DerReader(crl_der).next().map(|all| all.children().collect::<Vec<_>>()).unwrap_or_default();
     let [signed, _, signature] = &parts[..] else { return Ok(false) };
     // Older versions of openssl can only read the data from a file.
     host.with_private_file("list", signed.whole, |host, file| {
-        has_signed(public, &args.digest, file, signature.bits(), host)
+        verify_signature(public, &args.digest, file, signature.bits(), host)
     })
 }
 

@@ -206,7 +206,7 @@ pub(super) fn generate_csr(args: &Args, host: &mut Host) -> Result<Option<Vec<u8
         content: args.privatekey_content.as_deref(),
         passphrase: args.privatekey_passphrase.as_deref(),
     };
-    let generated = key.with_key_file(host, |host, file, pass| {
+    let generated = key.with_key_file(host, |host, file, passphrase_args| {
         host.with_private_file("request.cnf", config.as_bytes(), |host, config| {
             let config = config.display().to_string();
             let digest = format!("-{}", args.digest);
@@ -216,7 +216,7 @@ pub(super) fn generate_csr(args: &Args, host: &mut Host) -> Result<Option<Vec<u8
                     .chain(digest_option(&digest))
                     // The configuration file cannot express an empty subject.
                     .chain(subject.is_empty().then_some(["-subj", "/"]).into_iter().flatten())
-                    .chain(pass.iter().copied())
+                    .chain(passphrase_args.iter().copied())
                     .collect();
             Ok(host
                 .query(&openssl(&openssl_args, args.privatekey_passphrase.as_deref(), None))?
@@ -279,12 +279,12 @@ fn normalize(args: &Args, description: Description) -> Vec<(&'static str, Value)
             "signature_valid" | "subject" => return None,
             "subject_ordered" if args.subject_ordered.is_some() => value,
             "extensions_by_oid" => {
-                let others = value.as_map().into_iter().flatten().filter(|(oid, _)| {
+                let unparsed_extensions = value.as_map().into_iter().flatten().filter(|(oid, _)| {
                     !oid.as_str().is_some_and(|oid| PARSED_EXTENSIONS.contains(&oid))
                 });
-                let others: BTreeMap<String, Value> =
-                    others.map(|(oid, value)| (oid.to_string(), value.clone())).collect();
-                Value::map(others)
+                let unparsed_extensions: BTreeMap<String, Value> =
+                    unparsed_extensions.map(|(oid, value)| (oid.to_string(), value.clone())).collect();
+                Value::map(unparsed_extensions)
             }
             _ if value.as_list().is_some() => sorted(&value),
             _ => value,
@@ -304,7 +304,7 @@ pub(super) fn text(request: Vec<u8>, host: &mut Host) -> Result<Option<String>, 
 
 /// Returns the attributes of the subject, in order.
 fn subject(args: &Args) -> Result<Vec<(String, String)>, ModuleError> {
-    let single = [
+    let attribute_arguments = [
         ("C", &args.country_name),
         ("ST", &args.state_or_province_name),
         ("L", &args.locality_name),
@@ -314,7 +314,7 @@ fn subject(args: &Args) -> Result<Vec<(String, String)>, ModuleError> {
         ("emailAddress", &args.email_address),
     ];
     if args.subject_ordered.is_some()
-        && (args.subject.is_some() || single.iter().any(|(_, given)| given.is_some()))
+        && (args.subject.is_some() || attribute_arguments.iter().any(|(_, given)| given.is_some()))
     {
         let hint = "`subject_ordered` sets the whole subject and cannot be combined with `subject` or arguments such as `common_name`";
         return Err(Failure::new(
@@ -323,7 +323,7 @@ fn subject(args: &Args) -> Result<Vec<(String, String)>, ModuleError> {
         .hint(hint)
         .into());
     }
-    let mut out: Vec<(String, String)> = single
+    let mut out: Vec<(String, String)> = attribute_arguments
         .into_iter()
         .filter_map(|(name, given)| Some((name.to_string(), given.clone()?)))
         .collect();
@@ -333,7 +333,7 @@ fn subject(args: &Args) -> Result<Vec<(String, String)>, ModuleError> {
 
 /// Flattens dictionaries of distinguished name attributes, whose values are strings or lists, into
 /// pairs of attribute and value.
-pub(super) fn name_attributes<'a>(all: impl Iterator<Item = &'a Map>) -> Vec<(String, String)> {
+pub(super) fn name_attributes<'a>(maps: impl Iterator<Item = &'a Map>) -> Vec<(String, String)> {
     let texts = |value: &Value| {
         value
             .as_list()
@@ -342,7 +342,7 @@ pub(super) fn name_attributes<'a>(all: impl Iterator<Item = &'a Map>) -> Vec<(St
             .map(ToString::to_string)
             .collect::<Vec<_>>()
     };
-    all.flatten()
+    maps.flatten()
         .flat_map(|(name, value)| texts(value).into_iter().map(|text| (name.to_string(), text)))
         .collect()
 }

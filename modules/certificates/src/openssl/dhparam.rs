@@ -78,7 +78,7 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
     })
 }
 
-/// Returns true if the file holds parameters of the requested size.
+/// Returns true if the file contains parameters of the requested size.
 fn has_requested_size(
     args: &Args,
     path: &std::path::Path,

@@ -72,13 +72,13 @@ impl Key<'_> {
         host: &mut Host,
         work: impl FnOnce(&mut Host, &str, &[&str]) -> Result<T, ModuleError>,
     ) -> Result<T, ModuleError> {
-        let pass: &[&str] =
+        let passphrase_args: &[&str] =
             if self.passphrase.is_some() { &["-passin", "env:ENGINE_PASSPHRASE"] } else { &[] };
         let key = self.read(host)?;
         match self.path {
-            Some(path) => work(host, &path.display().to_string(), pass),
+            Some(path) => work(host, &path.display().to_string(), passphrase_args),
             None => host.with_private_file("key.pem", &key, |host, file| {
-                work(host, &file.display().to_string(), pass)
+                work(host, &file.display().to_string(), passphrase_args)
             }),
         }
     }
@@ -100,17 +100,17 @@ impl Key<'_> {
     fn check_passphrase(&self, key: &[u8], host: &mut Host) -> Result<(), ModuleError> {
         let text = String::from_utf8_lossy(key);
         // OpenSSH's format has no visible marker for encryption.
-        let (is_known, is_locked) =
+        let (can_detect_encryption, is_encrypted) =
             (text.contains("-----BEGIN") && !text.contains("OPENSSH"), text.contains("ENCRYPTED"));
         let passphrase = self.passphrase.filter(|passphrase| !passphrase.is_empty());
         match passphrase {
-            Some(_) if is_known && !is_locked => Err(ModuleError::failed(
+            Some(_) if can_detect_encryption && !is_encrypted => Err(ModuleError::failed(
                 "a passphrase is given, but the private key is not encrypted",
             )),
-            None if is_locked => {
+            None if is_encrypted => {
                 Err(ModuleError::failed("the private key is encrypted, but no passphrase is given"))
             }
-            Some(_) if is_locked => {
+            Some(_) if is_encrypted => {
                 let openssl_args = ["pkey", "-noout", "-passin", "env:ENGINE_PASSPHRASE"];
                 match host.query(&openssl(&openssl_args, passphrase, Some(key.to_vec())))?.success()
                 {
@@ -128,17 +128,17 @@ impl Key<'_> {
 /// Sorts and deduplicates the extended key usages and alternative names in openssl's text of a
 /// certificate, since their order has no meaning.
 fn sort_extension_values(text: &str) -> String {
-    let mut lists = false;
+    let mut follows_list_heading = false;
     let mut lines = Vec::new();
     for line in text.lines() {
         // Directory names contain commas themselves.
-        let listed =
-            (lists && !line.contains("DirName:") && !line.contains("othername:")).then(|| {
+        let sorted_line =
+            (follows_list_heading && !line.contains("DirName:") && !line.contains("othername:")).then(|| {
                 let all: BTreeSet<&str> = line.trim().split(", ").collect();
                 all.into_iter().collect::<Vec<_>>().join(", ")
             });
-        lines.push(listed.unwrap_or_else(|| line.to_string()));
-        lists = line.contains("Extended Key Usage:") || line.contains("Subject Alternative Name:");
+        lines.push(sorted_line.unwrap_or_else(|| line.to_string()));
+        follows_list_heading = line.contains("Extended Key Usage:") || line.contains("Subject Alternative Name:");
     }
     lines.join("\n")
 }
@@ -183,8 +183,8 @@ fn converge_generated_file(
     Ok(host.with_copy(outcome, backup_path))
 }
 
-/// Removes a file for `state: absent`, after a backup if asked. Returns `outcome` with `filename` and
-/// the backup's name added, and with the return value that `content` names set to null.
+/// Removes a file for `state: absent`, after a backup if asked. Returns `outcome` with `filename`
+/// and the backup's name added, and with the return value that `content` names set to null.
 fn remove_output_file(
     path: &Path,
     outcome: Outcome,

@@ -86,7 +86,7 @@ struct ArchiveContents {
     name: Option<String>,
     key: Option<String>,
     certificate: Option<String>,
-    others: Vec<String>,
+    other_certificates: Vec<String>,
 }
 
 fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
@@ -165,7 +165,7 @@ fn sources(args: &Args) -> impl Iterator<Item = &PathBuf> {
         .chain(args.other_certificates.iter().flatten())
 }
 
-/// Collects the name, key and certificates that the output file is to hold: from `src` for
+/// Collects the name, key and certificates that the output file should contain: from `src` for
 /// `action: parse`, otherwise from the arguments.
 fn wanted_contents(args: &Args, host: &mut Host) -> Result<ArchiveContents, ModuleError> {
     if args.action == Action::Parse {
@@ -221,17 +221,17 @@ fn wanted_contents(args: &Args, host: &mut Host) -> Result<ArchiveContents, Modu
         (None, Some(text)) => certificates(text.as_bytes(), false)?.into_iter().next(),
         (None, None) => None,
     };
-    let mut others = Vec::new();
+    let mut other_certificates = Vec::new();
     for path in args.other_certificates.iter().flatten() {
-        others.extend(certificates(
+        other_certificates.extend(certificates(
             &content(path, "certificate", host)?,
             args.other_certificates_parse_all,
         )?);
     }
     for text in args.other_certificates_content.iter().flatten() {
-        others.extend(certificates(text.as_bytes(), args.other_certificates_parse_all)?);
+        other_certificates.extend(certificates(text.as_bytes(), args.other_certificates_parse_all)?);
     }
-    if key.is_none() && certificate.is_none() && others.is_empty() {
+    if key.is_none() && certificate.is_none() && other_certificates.is_empty() {
         return Err(ModuleError::failed(
             "there is nothing to export: provide a private key, its certificate or other certificates",
         ));
@@ -239,7 +239,7 @@ fn wanted_contents(args: &Args, host: &mut Host) -> Result<ArchiveContents, Modu
     // Without a key or certificate there is nothing to name.
     let name = (key.is_some() || certificate.is_some())
         .then(|| name.encode_utf16().map(|unit| char::from(unit as u8)).collect());
-    Ok(ArchiveContents { name, key, certificate, others })
+    Ok(ArchiveContents { name, key, certificate, other_certificates })
 }
 
 /// Returns the task's private key as unencrypted PEM.
@@ -278,14 +278,14 @@ impl ArchiveContents {
     /// Returns true if both have the same name, key and certificates, whatever the order of the
     /// other certificates.
     fn is_same(&self, other: &ArchiveContents) -> bool {
-        let all = |packed: &ArchiveContents| packed.others.iter().cloned().collect::<BTreeSet<_>>();
+        let certificate_set = |contents: &ArchiveContents| contents.other_certificates.iter().cloned().collect::<BTreeSet<_>>();
         (&self.name, &self.key, &self.certificate) == (&other.name, &other.key, &other.certificate)
-            && all(self) == all(other)
+            && certificate_set(self) == certificate_set(other)
     }
 
     /// Returns the key and all certificates as concatenated PEM.
     fn text(&self) -> String {
-        self.key.iter().chain(&self.certificate).chain(&self.others).map(String::as_str).collect()
+        self.key.iter().chain(&self.certificate).chain(&self.other_certificates).map(String::as_str).collect()
     }
 }
 
@@ -359,7 +359,7 @@ fn unpack(
 impl ArchiveContents {
     /// Parses the output of `openssl pkcs12`, in which each PEM block follows its attributes.
     fn read(text: &str) -> ArchiveContents {
-        let mut packed = ArchiveContents::default();
+        let mut contents = ArchiveContents::default();
         let mut certificates = Vec::new();
         let mut rest = text;
         while let Some((attributes, after)) = rest.split_once("-----BEGIN ") {
@@ -374,21 +374,21 @@ impl ArchiveContents {
             if label == "CERTIFICATE" {
                 certificates.push((part, name, attributes.contains("localKeyID:")));
             } else {
-                (packed.key, packed.name) = (Some(part), name);
+                (contents.key, contents.name) = (Some(part), name);
             }
         }
         // The key's certificate has a `localKeyID`. Without a key, use the certificate that has a
         // friendly name.
-        let is_main_certificate = |(_, name, is_numbered): &(String, Option<String>, bool)| {
-            *is_numbered || packed.key.is_none() && name.is_some()
+        let is_main_certificate = |(_, name, has_key_id): &(String, Option<String>, bool)| {
+            *has_key_id || contents.key.is_none() && name.is_some()
         };
         if let Some(at) = certificates.iter().position(is_main_certificate) {
             let (certificate, name, _) = certificates.remove(at);
-            packed.certificate = Some(certificate);
-            packed.name = packed.name.or(name);
+            contents.certificate = Some(certificate);
+            contents.name = contents.name.or(name);
         }
-        packed.others = certificates.into_iter().map(|(certificate, ..)| certificate).collect();
-        packed
+        contents.other_certificates = certificates.into_iter().map(|(certificate, ..)| certificate).collect();
+        contents
     }
 }
 

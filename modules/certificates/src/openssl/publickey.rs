@@ -60,7 +60,7 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
         );
     }
     let outcome = outcome.with("filename", path.display().to_string());
-    let public = match public(args, host) {
+    let public = match derive_public_key(args, host) {
         // The plan has yet to create the private key, so the public key is unknown too.
         Err(ModuleError::Unknown(_))
             if args
@@ -99,7 +99,7 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
 }
 
 /// Returns the public key's fingerprints, and the key in the requested format.
-fn public(args: &Args, host: &mut Host) -> Result<(Value, Vec<u8>), ModuleError> {
+fn derive_public_key(args: &Args, host: &mut Host) -> Result<(Value, Vec<u8>), ModuleError> {
     let key = Key {
         path: args.privatekey_path.as_deref(),
         content: args.privatekey_content.as_deref(),
@@ -139,7 +139,7 @@ fn ed25519_to_openssh(pem: &[u8]) -> Option<String> {
     Some(format!("{name} {}", STANDARD.encode(parts.concat())))
 }
 
-/// Returns true if the existing file holds the key. In OpenSSH format, a trailing comment is
+/// Returns true if the existing file contains the key. In OpenSSH format, a trailing comment is
 /// ignored.
 fn is_same(format: Format, existing: &[u8], public: &[u8]) -> bool {
     match format {

@@ -71,14 +71,14 @@ pub(super) fn sign(
 ) -> Result<Vec<u8>, ModuleError> {
     let kind = kind(&key.public_key_pem(host)?)?;
     let (digest, file) = (format!("-{digest}"), file.display().to_string());
-    key.with_key_file(host, |host, key_file, pass| {
+    key.with_key_file(host, |host, key_file, passphrase_args| {
         let openssl_args = match hashes_internally(&kind) {
             true => vec!["pkeyutl", "-sign", "-rawin", "-inkey", key_file, "-in", &file],
             false => vec!["dgst", &digest, "-sign", key_file],
         };
         let openssl_args: Vec<&str> = openssl_args
             .into_iter()
-            .chain(pass.iter().copied())
+            .chain(passphrase_args.iter().copied())
             .chain((!hashes_internally(&kind)).then_some(&*file))
             .collect();
         Ok(host
@@ -89,7 +89,7 @@ pub(super) fn sign(
 }
 
 /// Returns true if `signature` is a valid signature of the file under the key `public`.
-pub(super) fn has_signed(
+pub(super) fn verify_signature(
     public: &[u8],
     digest: &str,
     file: &Path,

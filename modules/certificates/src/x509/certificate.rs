@@ -42,14 +42,14 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
     let bytes = read_input(args.path.as_deref(), args.content.as_deref(), host)?;
     let now = SystemTime::now().duration_since(UNIX_EPOCH).unwrap_or_default().as_secs() as i64;
     let description = describe(&bytes)?;
-    let end = |name: &str| {
+    let time_field = |name: &str| {
         description
             .iter()
             .find(|(key, _)| *key == name)
             .and_then(|(_, time)| time.as_str())
             .unwrap_or_default()
     };
-    let (from, to) = (end("not_before").to_string(), end("not_after").to_string());
+    let (from, to) = (time_field("not_before").to_string(), time_field("not_after").to_string());
     let mut valid = Vec::new();
     for (name, time_spec) in &args.valid_at {
         let timestamp = resolve_time(&time_spec.to_string(), now)?;
@@ -73,16 +73,16 @@ pub fn describe(given: &[u8]) -> Result<Description, Unreadable> {
 /// Parses a certificate in DER into return values. Returns `None` if it is malformed.
 fn read(der: &[u8]) -> Option<Description> {
     let whole = DerReader(der).next()?;
-    let mut row = whole.children().take_if(SEQUENCE)?.children();
+    let mut reader = whole.children().take_if(SEQUENCE)?.children();
     let version =
-        row.take_if(0xa0).and_then(|version| Some(number(version.children().next()?.content)));
-    let serial = row.take_if(INTEGER)?;
-    let algorithm = row.take_if(SEQUENCE)?;
+        reader.take_if(0xa0).and_then(|version| Some(number(version.children().next()?.content)));
+    let serial = reader.take_if(INTEGER)?;
+    let algorithm = reader.take_if(SEQUENCE)?;
     let (issuer, validity, subject) =
-        (row.take_if(SEQUENCE)?, row.take_if(SEQUENCE)?, row.take_if(SEQUENCE)?);
-    let key = PublicKey::of(&row.take_if(SEQUENCE)?)?;
+        (reader.take_if(SEQUENCE)?, reader.take_if(SEQUENCE)?, reader.take_if(SEQUENCE)?);
+    let key = PublicKey::of(&reader.take_if(SEQUENCE)?)?;
     let extensions =
-        Extensions::of(row.find(|part| part.tag == 0xa3).and_then(|all| all.children().next()));
+        Extensions::of(reader.find(|part| part.tag == 0xa3).and_then(|all| all.children().next()));
     let ((issuer, issuer_ordered), (subject, subject_ordered)) =
         (names::distinguished_name(&issuer), names::distinguished_name(&subject));
     let mut times = validity.children();

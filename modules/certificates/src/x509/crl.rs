@@ -83,12 +83,12 @@ pub fn describe(given: &[u8], entries: bool) -> Result<Description, Unreadable> 
 /// Parses a CRL in DER into return values; `entries` adds `revoked_certificates`. Returns `None` if
 /// it is malformed.
 fn describe_der(der: &[u8], entries: bool) -> Option<Description> {
-    let mut row = DerReader(der).next()?.children().take_if(SEQUENCE)?.children();
-    row.take_if(INTEGER);
-    let algorithm = row.take_if(SEQUENCE)?;
-    let (issuer, issuer_ordered) = names::distinguished_name(&row.take_if(SEQUENCE)?);
-    let last = time(&row.next()?);
-    let next = row.take_if(0x17).or_else(|| row.take_if(0x18)).map(|next| time(&next));
+    let mut reader = DerReader(der).next()?.children().take_if(SEQUENCE)?.children();
+    reader.take_if(INTEGER);
+    let algorithm = reader.take_if(SEQUENCE)?;
+    let (issuer, issuer_ordered) = names::distinguished_name(&reader.take_if(SEQUENCE)?);
+    let last = time(&reader.next()?);
+    let next = reader.take_if(0x17).or_else(|| reader.take_if(0x18)).map(|next| time(&next));
     let mut out = vec![
         ("digest", signature_algorithm(&algorithm).into()),
         ("issuer", issuer),
@@ -108,24 +108,24 @@ fn describe_der(der: &[u8], entries: bool) -> Option<Description> {
 /// Returns each revoked certificate's entry in a CRL in DER, both parsed and as raw DER.
 pub(crate) fn entries(der: &[u8]) -> Vec<(Value, Vec<u8>)> {
     let revoked =
-        DerReader(der).next().and_then(|all| all.children().take_if(SEQUENCE)).and_then(|signed| {
-            let mut row = signed.children();
-            row.take_if(INTEGER);
+        DerReader(der).next().and_then(|sequence| sequence.children().take_if(SEQUENCE)).and_then(|signed| {
+            let mut reader = signed.children();
+            reader.take_if(INTEGER);
             // Skip the algorithm, the issuer, `thisUpdate` and the optional `nextUpdate`.
-            row.find(|part| matches!(part.tag, 0x17 | 0x18))?;
-            row.take_if(0x17).or_else(|| row.take_if(0x18));
-            row.take_if(SEQUENCE)
+            reader.find(|part| matches!(part.tag, 0x17 | 0x18))?;
+            reader.take_if(0x17).or_else(|| reader.take_if(0x18));
+            reader.take_if(SEQUENCE)
         });
-    let each = revoked.into_iter().flat_map(|all| all.children());
-    each.filter_map(|entry| Some((parse_revocation(&entry)?, entry.whole.to_vec()))).collect()
+    let elements = revoked.into_iter().flat_map(|sequence| sequence.children());
+    elements.filter_map(|entry| Some((parse_revocation(&entry)?, entry.whole.to_vec()))).collect()
 }
 
 /// Parses one CRL entry into a map of serial number, revocation date, reason, invalidity date and
 /// issuer.
 pub(crate) fn parse_revocation(entry: &Element<'_>) -> Option<Value> {
-    let mut row = entry.children();
-    let (serial, revocation_date) = (row.take_if(INTEGER)?, row.next()?);
-    let extensions = Extensions::of(row.next());
+    let mut reader = entry.children();
+    let (serial, revocation_date) = (reader.take_if(INTEGER)?, reader.next()?);
+    let extensions = Extensions::of(reader.next());
     let ((reason, reason_critical), (invalidity_date, invalidity_date_critical)) =
         (extensions.value("2.5.29.21"), extensions.value("2.5.29.24"));
     let (issuer, issuer_critical) = extensions.value("2.5.29.29");

@@ -63,20 +63,20 @@ fn read(der: &[u8]) -> Option<Description> {
     let mut outer = DerReader(der).next()?.children();
     let (signed, algorithm, signature) =
         (outer.take_if(SEQUENCE)?, outer.take_if(SEQUENCE)?, outer.take_if(BITS)?);
-    let mut row = signed.children();
-    row.take_if(INTEGER)?;
-    let (subject, subject_ordered) = names::distinguished_name(&row.take_if(SEQUENCE)?);
-    let key = PublicKey::of(&row.take_if(SEQUENCE)?)?;
+    let mut reader = signed.children();
+    reader.take_if(INTEGER)?;
+    let (subject, subject_ordered) = names::distinguished_name(&reader.take_if(SEQUENCE)?);
+    let key = PublicKey::of(&reader.take_if(SEQUENCE)?)?;
     // The requested extensions are in the `extensionRequest` attribute (RFC 2985, section 5.4.2).
-    let attributes = row.take_if(0xa0).into_iter().flat_map(|all| all.children());
+    let attributes = reader.take_if(0xa0).into_iter().flat_map(|all| all.children());
     let wanted = attributes.filter_map(|attribute| {
-        let mut row = attribute.children();
-        (row.take_if(OID)?.oid() == "1.2.840.113549.1.9.14")
-            .then(|| row.next()?.children().next())
+        let mut reader = attribute.children();
+        (reader.take_if(OID)?.oid() == "1.2.840.113549.1.9.14")
+            .then(|| reader.next()?.children().next())
             .flatten()
     });
     let extensions = Extensions::of({ wanted }.next());
-    let is_valid = key.has_signed(&signature_algorithm(&algorithm), signed.whole, signature.bits());
+    let is_valid = key.verify_signature(&signature_algorithm(&algorithm), signed.whole, signature.bits());
     let mut out = vec![
         ("signature_valid", is_valid.map_or(Value::Null, Value::Bool)),
         ("subject", subject),

@@ -29,7 +29,7 @@ piped! { certificate::Args, Own }
 module! {
     name: "x509_certificate_pipe", collection: "community.crypto", aliases: [], effects: Local,
     doc: "Generates a certificate that is self-signed or signed by a CA on the host, and returns \
-          it as `certificate`. The task reports a change unless `content` holds a certificate \
+          it as `certificate`. The task reports a change unless `content` is a certificate \
           that differs from a new one only in its serial number and validity period.",
     examples: [r#"{"provider": "selfsigned", "privatekey_path": "/scratch/none.pem"}"#],
 }

@@ -85,7 +85,7 @@ pub(crate) struct KeyFormat<'a> {
 }
 
 impl<'a> KeyFormat<'a> {
-    /// Creates a form, treating an empty passphrase as no passphrase.
+    /// Creates a key format, treating an empty passphrase as no passphrase.
     pub(crate) fn new(kind: Kind, format: Format, passphrase: Option<&'a str>) -> KeyFormat<'a> {
         KeyFormat {
             kind,

@@ -28,7 +28,7 @@ module! {
     name: "openssl_privatekey_pipe", collection: "community.crypto", aliases: [], effects: Controller,
     doc: "Generates a private key with the controller's `openssl` and returns it as `privatekey`, \
           for example to store it in a secrets vault. The key is redacted in all output. The task \
-          reports a change unless `content` holds a matching key.",
+          reports a change unless `content` is a matching key.",
     examples: [r#"{"type": "ECC", "curve": "secp256r1"}"#],
 }
 
@@ -41,7 +41,7 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
     let existing = match &args.own.content {
         Some(text) if args.own.content_base64 => {
             Some(STANDARD.decode(text.trim()).map_err(|why| {
-                ModuleError::failed(format!("content: this is not Base64: {why}"))
+                ModuleError::failed(format!("content is not Base64: {why}"))
             })?)
         }
         text => text.as_ref().map(|text| text.as_bytes().to_vec()),

@@ -1,6 +1,6 @@
 //! The `openssl_signature_info` module: verifies the signature of a file.
 
-use crate::openssl::signature::has_signed;
+use crate::openssl::signature::verify_signature;
 use crate::openssl::{content, require_input_file};
 use crate::x509::certificate::describe;
 use base64::Engine;
@@ -57,7 +57,7 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
         .unwrap_or_default();
     let signature = STANDARD.decode(args.signature.split_whitespace().collect::<String>());
     let signature = signature
-        .map_err(|why| ModuleError::failed(format!("signature: this is not Base64: {why}")))?;
+        .map_err(|why| ModuleError::failed(format!("signature is not Base64: {why}")))?;
     Ok(Outcome::new()
-        .with("valid", has_signed(public.as_bytes(), "sha256", &path, &signature, host)?))
+        .with("valid", verify_signature(public.as_bytes(), "sha256", &path, &signature, host)?))
 }

@@ -140,19 +140,19 @@ pub(crate) fn number(bytes: &[u8]) -> Value {
     // Extract nine digits at a time: a remainder that small fits in a `u64` together with a 32-bit
     // word.
     const BILLION: u64 = 1_000_000_000;
-    let mut left: Vec<u64> = bytes
+    let mut quotient: Vec<u64> = bytes
         .rchunks(4)
         .rev()
         .map(|word| word.iter().fold(0, |all, byte| all << 8 | u64::from(*byte)))
         .collect();
     let mut parts = Vec::new();
-    while let Some(first) = left.iter().position(|word| *word != 0) {
-        let mut rest = 0;
-        for word in &mut left[first..] {
-            let all = rest << 32 | *word;
-            (*word, rest) = (all / BILLION, all % BILLION);
+    while let Some(first) = quotient.iter().position(|word| *word != 0) {
+        let mut remainder = 0;
+        for word in &mut quotient[first..] {
+            let all = remainder << 32 | *word;
+            (*word, remainder) = (all / BILLION, all % BILLION);
         }
-        parts.push(rest);
+        parts.push(remainder);
     }
     let mut text = parts.pop().unwrap_or_default().to_string();
     text.extend(parts.iter().rev().map(|part| format!("{part:09}")));

@@ -62,14 +62,14 @@ fn sorted(mut texts: Vec<String>) -> Value {
 
 impl<'a> Extensions<'a> {
     /// Parses a SEQUENCE of X.509 extensions, skipping malformed ones. `None` gives an empty set.
-    pub(crate) fn of(all: Option<Element<'a>>) -> Extensions<'a> {
-        let each = all.into_iter().flat_map(|all| all.children()).filter_map(|extension| {
-            let mut row = extension.children();
-            let oid = row.take_if(OID)?.oid();
-            let critical = row.take_if(0x01).is_some_and(|flag| flag.content != [0]);
-            Some(Extension { oid, critical, value: row.take_if(BYTES)?.content })
+    pub(crate) fn of(sequence: Option<Element<'a>>) -> Extensions<'a> {
+        let extensions = sequence.into_iter().flat_map(|sequence| sequence.children()).filter_map(|extension| {
+            let mut reader = extension.children();
+            let oid = reader.take_if(OID)?.oid();
+            let critical = reader.take_if(0x01).is_some_and(|flag| flag.content != [0]);
+            Some(Extension { oid, critical, value: reader.take_if(BYTES)?.content })
         });
-        Extensions(each.collect())
+        Extensions(extensions.collect())
     }
 
     fn find(&self, oid: &str) -> Option<&Extension<'a>> {
@@ -126,11 +126,11 @@ impl<'a> Extensions<'a> {
             "basic_constraints_critical",
             "2.5.29.19",
             &|constraints| {
-                let mut row = constraints.children();
-                let is_authority = row.take_if(0x01).is_some_and(|flag| flag.content != [0]);
+                let mut reader = constraints.children();
+                let is_authority = reader.take_if(0x01).is_some_and(|flag| flag.content != [0]);
                 let mut words = vec![format!("CA:{}", if is_authority { "TRUE" } else { "FALSE" })];
                 words.extend(
-                    row.take_if(INTEGER)
+                    reader.take_if(INTEGER)
                         .map(|length| format!("pathlen:{}", number(length.content))),
                 );
                 words.into()
@@ -177,21 +177,21 @@ impl<'a> Extensions<'a> {
     /// Returns the first URI in the Authority Information Access extension for the access method
     /// with this OID, or null.
     pub(crate) fn authority_info_uri(&self, method: &str) -> Value {
-        let all = self.value("1.3.6.1.5.5.7.1.1").0;
-        let address = all.into_iter().flat_map(|all| all.children()).find_map(|description| {
-            let mut row = description.children();
-            let matches_method = row.take_if(OID).is_some_and(|oid| oid.oid() == method);
-            row.take_if(0x86).filter(|_| matches_method)
+        let sequence = self.value("1.3.6.1.5.5.7.1.1").0;
+        let uri = sequence.into_iter().flat_map(|sequence| sequence.children()).find_map(|description| {
+            let mut reader = description.children();
+            let matches_method = reader.take_if(OID).is_some_and(|oid| oid.oid() == method);
+            reader.take_if(0x86).filter(|_| matches_method)
         });
-        address.map(|address| String::from_utf8_lossy(address.content).into_owned()).into()
+        uri.map(|uri| String::from_utf8_lossy(uri.content).into_owned()).into()
     }
 
     /// Returns the Name Constraints extension as return values: permitted names, excluded names and
     /// whether it is critical.
     pub(crate) fn constraints(&self) -> Vec<(&'static str, Value)> {
-        let (all, critical) = self.value("2.5.29.30");
+        let (sequence, critical) = self.value("2.5.29.30");
         let trees = |tag: u8| {
-            let names = all.and_then(|all| all.children().find(|part| part.tag == tag));
+            let names = sequence.and_then(|sequence| sequence.children().find(|part| part.tag == tag));
             names.map_or(Value::Null, |trees| {
                 Value::list(
                     trees

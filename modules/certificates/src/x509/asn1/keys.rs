@@ -34,14 +34,14 @@ pub(crate) struct PublicKey<'a> {
 impl<'a> PublicKey<'a> {
     /// Parses a SubjectPublicKeyInfo element. Returns `None` if it is malformed.
     pub(crate) fn of(key: &Element<'a>) -> Option<PublicKey<'a>> {
-        let mut row = key.children();
-        let mut algorithm = row.take_if(SEQUENCE)?.children();
+        let mut reader = key.children();
+        let mut algorithm = reader.take_if(SEQUENCE)?.children();
         let (oid, parameters) = (algorithm.take_if(OID)?.oid(), algorithm.next());
         Some(PublicKey {
             whole: key.whole,
             algorithm: oid,
             parameters,
-            bits: row.take_if(BITS)?.bits(),
+            bits: reader.take_if(BITS)?.bits(),
         })
     }
 
@@ -61,8 +61,8 @@ impl<'a> PublicKey<'a> {
     /// Returns the key's public parameters as a map (`modulus`, `exponent`, `curve` …): empty for
     /// types other than RSA, DSA and ECC, null if the key is malformed.
     pub(crate) fn public_parameters(&self) -> Value {
-        let integers = |row: DerReader<'a>| {
-            row.filter(|part| part.tag == INTEGER).map(|part| part.content).collect::<Vec<_>>()
+        let integers = |reader: DerReader<'a>| {
+            reader.filter(|part| part.tag == INTEGER).map(|part| part.content).collect::<Vec<_>>()
         };
         let inner =
             || DerReader(self.bits).next().map(|all| integers(all.children())).unwrap_or_default();
@@ -110,31 +110,31 @@ impl<'a> PublicKey<'a> {
 
     /// Verifies a signature of `message` with this key. Returns `None` for unsupported algorithms,
     /// such as DSA and the curve P-521.
-    pub(crate) fn has_signed(
+    pub(crate) fn verify_signature(
         &self,
         algorithm: &str,
         message: &[u8],
         signature: &[u8],
     ) -> Option<bool> {
-        use ring::signature as by;
+        use ring::signature as ring_signature;
         let curve = self
             .parameters
             .filter(|_| self.kind() == "ECC")
             .map(|curve| curve.oid())
             .unwrap_or_default();
-        let verifier: &dyn by::VerificationAlgorithm = match (algorithm, curve.as_str()) {
-            ("sha1WithRSAEncryption", _) => &by::RSA_PKCS1_1024_8192_SHA1_FOR_LEGACY_USE_ONLY,
-            ("sha256WithRSAEncryption", _) => &by::RSA_PKCS1_1024_8192_SHA256_FOR_LEGACY_USE_ONLY,
-            ("sha384WithRSAEncryption", _) => &by::RSA_PKCS1_2048_8192_SHA384,
-            ("sha512WithRSAEncryption", _) => &by::RSA_PKCS1_1024_8192_SHA512_FOR_LEGACY_USE_ONLY,
-            ("ecdsa-with-SHA256", "1.2.840.10045.3.1.7") => &by::ECDSA_P256_SHA256_ASN1,
-            ("ecdsa-with-SHA384", "1.2.840.10045.3.1.7") => &by::ECDSA_P256_SHA384_ASN1,
-            ("ecdsa-with-SHA256", "1.3.132.0.34") => &by::ECDSA_P384_SHA256_ASN1,
-            ("ecdsa-with-SHA384", "1.3.132.0.34") => &by::ECDSA_P384_SHA384_ASN1,
-            ("ED25519", _) => &by::ED25519,
+        let verifier: &dyn ring_signature::VerificationAlgorithm = match (algorithm, curve.as_str()) {
+            ("sha1WithRSAEncryption", _) => &ring_signature::RSA_PKCS1_1024_8192_SHA1_FOR_LEGACY_USE_ONLY,
+            ("sha256WithRSAEncryption", _) => &ring_signature::RSA_PKCS1_1024_8192_SHA256_FOR_LEGACY_USE_ONLY,
+            ("sha384WithRSAEncryption", _) => &ring_signature::RSA_PKCS1_2048_8192_SHA384,
+            ("sha512WithRSAEncryption", _) => &ring_signature::RSA_PKCS1_1024_8192_SHA512_FOR_LEGACY_USE_ONLY,
+            ("ecdsa-with-SHA256", "1.2.840.10045.3.1.7") => &ring_signature::ECDSA_P256_SHA256_ASN1,
+            ("ecdsa-with-SHA384", "1.2.840.10045.3.1.7") => &ring_signature::ECDSA_P256_SHA384_ASN1,
+            ("ecdsa-with-SHA256", "1.3.132.0.34") => &ring_signature::ECDSA_P384_SHA256_ASN1,
+            ("ecdsa-with-SHA384", "1.3.132.0.34") => &ring_signature::ECDSA_P384_SHA384_ASN1,
+            ("ED25519", _) => &ring_signature::ED25519,
             _ => return None,
         };
-        Some(by::UnparsedPublicKey::new(verifier, self.bits).verify(message, signature).is_ok())
+        Some(ring_signature::UnparsedPublicKey::new(verifier, self.bits).verify(message, signature).is_ok())
     }
 }
 
@@ -154,10 +154,10 @@ fn kind(algorithm: &str) -> String {
 
 /// Returns the secret parameters of a PKCS #8 private key (RFC 5958).
 pub(crate) fn private_parameters(key: &[u8]) -> Option<Value> {
-    let mut row = DerReader(key).next()?.children();
-    row.take_if(INTEGER)?;
-    let algorithm = row.take_if(SEQUENCE)?.children().take_if(OID)?.oid();
-    let inner = DerReader(row.take_if(BYTES)?.content).next()?;
+    let mut reader = DerReader(key).next()?.children();
+    reader.take_if(INTEGER)?;
+    let algorithm = reader.take_if(SEQUENCE)?.children().take_if(OID)?.oid();
+    let inner = DerReader(reader.take_if(BYTES)?.content).next()?;
     let numbers: Vec<&[u8]> =
         inner.children().filter(|part| part.tag == INTEGER).map(|part| part.content).collect();
     Some(match (kind(&algorithm).as_str(), &numbers[..]) {
@@ -181,7 +181,7 @@ pub(crate) fn fingerprints(der: &[u8]) -> Value {
         "blake2b", "blake2s", "md5", "sha1", "sha224", "sha256", "sha384", "sha3_224", "sha3_256",
         "sha3_384", "sha3_512", "sha512",
     ];
-    let pairs = |hex: String| {
+    let with_colons = |hex: String| {
         hex.as_bytes()
             .chunks(2)
             .map(|two| String::from_utf8_lossy(two))
@@ -189,10 +189,10 @@ pub(crate) fn fingerprints(der: &[u8]) -> Value {
             .join(":")
     };
     let fixed_length_digests =
-        NAMES.iter().filter_map(|name| Some((*name, Value::from(pairs(digest::hex(name, der)?)))));
-    let mut short = [[0; 32]; 2];
-    Shake128::default().chain(der).finalize_xof_into(&mut short[0]);
-    Shake256::default().chain(der).finalize_xof_into(&mut short[1]);
-    let [shake_128, shake_256] = short.map(|digest| Value::from(colon_hex(&digest)));
+        NAMES.iter().filter_map(|name| Some((*name, Value::from(with_colons(digest::hex(name, der)?)))));
+    let mut shake_digests = [[0; 32]; 2];
+    Shake128::default().chain(der).finalize_xof_into(&mut shake_digests[0]);
+    Shake256::default().chain(der).finalize_xof_into(&mut shake_digests[1]);
+    let [shake_128, shake_256] = shake_digests.map(|digest| Value::from(colon_hex(&digest)));
     Value::map(fixed_length_digests.chain([("shake_128", shake_128), ("shake_256", shake_256)]))
 }

@@ -40,8 +40,8 @@ pub(super) const NAME_ATTRIBUTES: &[(&str, &str, &str)] = &[
 /// Returns the attributes of a distinguished name in order, as pairs of OID and value.
 fn name_attributes(name: &Element<'_>) -> Vec<(String, String)> {
     let pairs = name.children().flat_map(|set| set.children()).filter_map(|pair| {
-        let mut row = pair.children();
-        Some((row.take_if(OID)?.oid(), decode_string(&row.next()?)))
+        let mut reader = pair.children();
+        Some((reader.take_if(OID)?.oid(), decode_string(&reader.next()?)))
     });
     pairs.collect()
 }
@@ -128,11 +128,11 @@ pub(super) fn decode_general_name(name: &Element<'_>) -> String {
             name.children().next().map_or_else(String::new, |name| rfc4514_string(&name))
         ),
         0xa0 => {
-            let mut row = name.children();
-            let kind = row.take_if(OID).map(|oid| oid.oid()).unwrap_or_default();
+            let mut reader = name.children();
+            let kind = reader.take_if(OID).map(|oid| oid.oid()).unwrap_or_default();
             format!(
                 "otherName:{kind};{}",
-                row.next().map_or_else(String::new, |value| colon_hex(value.content))
+                reader.next().map_or_else(String::new, |value| colon_hex(value.content))
             )
         }
         tag => format!("unknown:{tag:02x};{}", colon_hex(name.content)),
@@ -174,11 +174,11 @@ impl Encoding {
                 if self != Encoding::Ignore
                     && ["DNS:", "email:", "URI:"].iter().any(|kind| text.starts_with(kind)) =>
             {
-                let is_within = |c: char| c.is_alphanumeric() || c == '-' || !c.is_ascii();
+                let is_label_char = |c: char| c.is_alphanumeric() || c == '-' || !c.is_ascii();
                 let mut out = String::new();
                 let mut rest = text.as_ref();
                 while !rest.is_empty() {
-                    let end = rest.find(|c: char| !is_within(c)).unwrap_or(rest.len());
+                    let end = rest.find(|c: char| !is_label_char(c)).unwrap_or(rest.len());
                     out += &self.convert_label(&rest[..end]);
                     let next = rest[end..].chars().next().map_or(0, char::len_utf8);
                     out += &rest[end..end + next];
@@ -197,13 +197,13 @@ impl Encoding {
     /// Converts one domain label to or from Punycode, as this encoding asks. Returns it unchanged
     /// if that is not needed or fails.
     fn convert_label(self, label: &str) -> String {
-        let other = match (self, label.strip_prefix("xn--")) {
+        let converted = match (self, label.strip_prefix("xn--")) {
             (Encoding::Unicode, Some(encoded_label)) => punycode::decode(encoded_label).ok(),
             (Encoding::Idna, None) if !label.is_ascii() => {
                 punycode::encode(label).ok().map(|label| format!("xn--{label}"))
             }
             _ => None,
         };
-        other.unwrap_or_else(|| label.to_string())
+        converted.unwrap_or_else(|| label.to_string())
     }
 }

@@ -34,17 +34,17 @@ pub fn read(text: &str) -> Option<Value> {
 /// Splits PEM text into its blocks, each with its BEGIN and END lines.
 pub fn parts(text: &str) -> Vec<String> {
     let mut out: Vec<String> = Vec::new();
-    let mut is_within = false;
+    let mut is_in_block = false;
     for line in text.lines() {
         if line.starts_with("-----BEGIN ") {
-            is_within = true;
+            is_in_block = true;
             out.push(String::new());
         }
-        if let Some(part) = out.last_mut().filter(|_| is_within) {
+        if let Some(part) = out.last_mut().filter(|_| is_in_block) {
             *part += line;
             part.push('\n');
         }
-        is_within &= !line.starts_with("-----END ");
+        is_in_block &= !line.starts_with("-----END ");
     }
     out
 }
