@@ -102,12 +102,12 @@ impl Plugin {
     ) -> Result<Value> {
         let request = messages::call_request(self, args, kwargs);
         // An action can be slow, so it gets its own process and does not block other plugins.
-        let ask = if self.kind == Kind::Action {
+        let send = if self.kind == Kind::Action {
             process::send_action_request
         } else {
             process::send_request
         };
-        ask(&request, &self.path, handler).map_err(|plugin_error| {
+        send(&request, &self.path, handler).map_err(|plugin_error| {
             Box::new(plugin_error.into_call_diagnostic(self.kind, &self.name, &self.path))
         })
     }

@@ -21,8 +21,8 @@ pub fn code(python: impl AsRef<OsStr>, options: &[&str], code: &str) -> Command 
     let mut command = Command::new(python);
     command.args(options).args(["-c", &format!("{REMOVE_CWD_FROM_PATH}{code}")]);
     // An empty `PYTHONPATH` entry also means the working directory.
-    let named = std::env::var_os("PYTHONPATH").and_then(|path| without_empty_entries(&path));
-    named.into_iter().for_each(|path| _ = command.env("PYTHONPATH", path));
+    let python_path = std::env::var_os("PYTHONPATH").and_then(|path| without_empty_entries(&path));
+    python_path.into_iter().for_each(|path| _ = command.env("PYTHONPATH", path));
     command
 }
 
@@ -37,8 +37,8 @@ pub fn module(python: impl AsRef<OsStr>, name: &str) -> Command {
 /// Returns a search path without its empty entries; `None` if there are none to remove.
 fn without_empty_entries(path: &OsStr) -> Option<OsString> {
     let folders: Vec<_> = std::env::split_paths(path).collect();
-    let named = folders.iter().filter(|folder| !folder.as_os_str().is_empty());
-    if named.clone().count() == folders.len() { None } else { std::env::join_paths(named).ok() }
+    let non_empty = folders.iter().filter(|folder| !folder.as_os_str().is_empty());
+    if non_empty.clone().count() == folders.len() { None } else { std::env::join_paths(non_empty).ok() }
 }
 
 #[cfg(test)]

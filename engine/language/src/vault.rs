@@ -50,13 +50,13 @@ impl fmt::Debug for Secret {
 pub struct Vault {
     secrets: Vec<Secret>,
     /// Whether ciphertext with a vault ID is decrypted only with that ID's passwords.
-    only_own: bool,
+    match_vault_id: bool,
     plaintexts: Mutex<HashMap<String, Arc<[u8]>>>,
-    read: FileCache<Source>,
-    texts: Mutex<BTreeSet<Arc<str>>>,
+    source_cache: FileCache<Source>,
+    secret_strings: Mutex<BTreeSet<Arc<str>>>,
     masking: Mutex<masking::Masking>,
     /// Ciphertexts, keyed by plaintext.
-    sealed: Mutex<HashMap<Arc<str>, Arc<str>>>,
+    ciphertexts: Mutex<HashMap<Arc<str>, Arc<str>>>,
 }
 
 impl fmt::Debug for Vault {
@@ -84,16 +84,16 @@ pub fn seal(plain: &[u8], secret: &Secret) -> Result<String> {
 /// The same as [`seal`].
 pub fn seal_with(plain: &[u8], secret: &Secret, salt: Option<&[u8]>) -> Result<String> {
     if let Some(salt) = salt {
-        return Ok(sealed(plain, secret, salt));
+        return Ok(encrypt_with_salt(plain, secret, salt));
     }
     let salt = cipher::random_salt().map_err(|e| {
         Box::new(Diagnostic::new(Kind::System, "cannot read random numbers").note(e.to_string()))
     })?;
-    Ok(sealed(plain, secret, &salt))
+    Ok(encrypt_with_salt(plain, secret, &salt))
 }
 
 /// Encrypts with this salt and formats the result as Ansible Vault text.
-fn sealed(plain: &[u8], secret: &Secret, salt: &[u8]) -> String {
+fn encrypt_with_salt(plain: &[u8], secret: &Secret, salt: &[u8]) -> String {
     let (text, digest) = cipher::encrypt(plain, &secret.password, salt);
     let id = Some(secret.id.clone()).filter(|id| id != DEFAULT_ID);
     Envelope { id, salt: salt.to_vec(), digest, text }.to_string()
@@ -108,8 +108,8 @@ impl Vault {
     /// Sets `vault_id_match`. If true, ciphertext with a vault ID is decrypted only with that ID's
     /// passwords.
     #[must_use]
-    pub fn only_own(self, only_own: bool) -> Vault {
-        Vault { only_own, ..self }
+    pub fn only_own(self, match_vault_id: bool) -> Vault {
+        Vault { match_vault_id, ..self }
     }
 
     /// Returns the passwords.
@@ -142,11 +142,11 @@ impl Vault {
         let envelope: Envelope =
             text.parse().map_err(|reason| Box::new(envelope::corrupt_error(reason).at(place)))?;
         let has_matching_id = |s: &&Secret| envelope.id.as_deref() == Some(s.id.as_str());
-        let others = self
+        let fallback_passwords = self
             .secrets
             .iter()
-            .filter(|s| !(has_matching_id(s) || self.only_own && envelope.id.is_some()));
-        for secret in self.secrets.iter().filter(has_matching_id).chain(others) {
+            .filter(|s| !(has_matching_id(s) || self.match_vault_id && envelope.id.is_some()));
+        for secret in self.secrets.iter().filter(has_matching_id).chain(fallback_passwords) {
             match cipher::decrypt(
                 &envelope.text,
                 &envelope.digest,
@@ -179,19 +179,19 @@ impl Vault {
     pub fn text(&self, text: &str, place: &Place) -> Result<Arc<str>> {
         let plain: Arc<str> = byte_text::lossless(&self.open(text, place)?).into();
         self.remember(plain.clone());
-        lock(&self.sealed).entry(plain.clone()).or_insert_with(|| text.into());
+        lock(&self.ciphertexts).entry(plain.clone()).or_insert_with(|| text.into());
         Ok(plain)
     }
 
     /// Returns the ciphertext that was decrypted to this plaintext earlier, if there is one.
     pub fn sealed(&self, plain: &str) -> Option<Arc<str>> {
-        lock(&self.sealed).get(plain).cloned()
+        lock(&self.ciphertexts).get(plain).cloned()
     }
 
     /// Records a string from an encrypted file, so that it can be redacted in results.
     pub fn remember(&self, text: Arc<str>) {
         lock(&self.masking).add_known(text.clone());
-        lock(&self.texts).insert(text);
+        lock(&self.secret_strings).insert(text);
     }
 
     /// Remembers the strings of a secret value that a template has used. If only some members of a
@@ -209,11 +209,11 @@ impl Vault {
                 && member.reveal().as_str().is_none_or(|text| text.len() >= MIN_MEMBER_BYTES)
         };
         match value.reveal() {
-            _ if lock(&self.texts).len() >= MAX_TEXTS => {}
-            whole if !is_partly_secret && whole.has_secret() => {
-                self.remember_used(&whole.revealed())
+            _ if lock(&self.secret_strings).len() >= MAX_TEXTS => {}
+            container if !is_partly_secret && container.has_secret() => {
+                self.remember_used(&container.revealed())
             }
-            Value::Str(text) => _ = lock(&self.texts).insert(text.clone()),
+            Value::Str(text) => _ = lock(&self.secret_strings).insert(text.clone()),
             Value::List(items) => items
                 .iter()
                 .take(MAX_MEMBERS)
@@ -230,7 +230,7 @@ impl Vault {
 
     /// Returns the recorded secrets that occur in `text`.
     pub fn within(&self, text: &str) -> Vec<Arc<str>> {
-        lock(&self.texts)
+        lock(&self.secret_strings)
             .iter()
             .filter(|t| !t.is_empty() && text.contains(t.as_ref()))
             .cloned()
@@ -244,7 +244,7 @@ impl Vault {
     /// The same as [`Source::read`] and [`Vault::open`].
     pub fn source(&self, path: impl AsRef<Path>) -> Result<Source> {
         let path = path.as_ref();
-        self.read.of(path, || self.plain(Source::read(path)?))
+        self.source_cache.of(path, || self.plain(Source::read(path)?))
     }
 
     /// Decrypts a source that is encrypted with Ansible Vault or SOPS, and marks it secret. Any

@@ -36,7 +36,7 @@ pub enum Duplicates {
 
 #[derive(Default)]
 struct State {
-    read: BTreeMap<PathBuf, (String, Result<Option<Node>>)>,
+    documents: BTreeMap<PathBuf, (String, Result<Option<Node>>)>,
     roles: HashMap<PathBuf, Arc<Role>>,
     warnings: Vec<Diagnostic>,
     warned: HashSet<String>,
@@ -64,20 +64,20 @@ impl Files {
     /// Returns a file's single YAML document, or `None` if the file is empty.
     pub(super) fn document(&self, path: &Path) -> Result<Option<Node>> {
         let is_planned = matches!(language::files::planned::content(path), Ok(Some(_)));
-        if let Some((_, document)) = self.state().read.get(path).filter(|_| !is_planned) {
+        if let Some((_, document)) = self.state().documents.get(path).filter(|_| !is_planned) {
             return document.clone();
         }
         let bytes = language::files::inputs::read(path).map_err(|e| unreadable(path, &e))?;
         let digest = host::formats::digest::content(&bytes);
         let document = self.parse_document(path, bytes);
-        self.state().read.insert(path.to_path_buf(), (digest, document.clone()));
+        self.state().documents.insert(path.to_path_buf(), (digest, document.clone()));
         document
     }
 
     /// Parses `text` and caches it as the content of `path`, without touching the disk.
     pub(super) fn insert_text(&self, path: &Path, text: &str) -> Result<()> {
         let document = self.parse_document(path, text.as_bytes().to_vec());
-        self.state().read.insert(path.to_path_buf(), (String::new(), document.clone()));
+        self.state().documents.insert(path.to_path_buf(), (String::new(), document.clone()));
         document.map(|_| ())
     }
 
@@ -106,7 +106,7 @@ impl Files {
 
     /// Returns true if `text` occurs in any file read so far.
     pub(super) fn any_file_contains(&self, text: &str) -> bool {
-        self.state().read.values().any(|(_, document)| {
+        self.state().documents.values().any(|(_, document)| {
             document.as_ref().is_ok_and(|node| node.iter().any(|node| node.holds(text)))
         })
     }
@@ -179,7 +179,7 @@ impl Files {
 
     /// Every file read, with its SHA-256.
     pub(super) fn digests(&self) -> Vec<(PathBuf, String)> {
-        self.state().read.iter().map(|(path, (digest, _))| (path.clone(), digest.clone())).collect()
+        self.state().documents.iter().map(|(path, (digest, _))| (path.clone(), digest.clone())).collect()
     }
 
     /// Returns the cached role for this directory, if any.

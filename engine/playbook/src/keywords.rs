@@ -41,14 +41,14 @@ pub(super) enum ValueType {
     Text,
     Flag,
     Number,
-    Table,
+    Dict,
     /// A dictionary or a list of dictionaries.
-    Tables,
+    DictOrList,
     List,
     /// A string or a list.
-    Texts,
+    TextOrList,
     /// A string or a dictionary.
-    Named,
+    TextOrDict,
 }
 
 /// The global functions and values available in every template.
@@ -89,14 +89,14 @@ const KEYWORDS: &[(&str, ValueType, u8)] = &[
     ("become_method", ValueType::Text, ALL_OWNERS),
     ("become_user", ValueType::Text, ALL_OWNERS),
     ("check_mode", ValueType::Flag, ALL_OWNERS),
-    ("collections", ValueType::Texts, ALL_OWNERS),
+    ("collections", ValueType::TextOrList, ALL_OWNERS),
     ("connection", ValueType::Text, ALL_OWNERS),
     ("debugger", ValueType::Text, ALL_OWNERS),
     ("diff", ValueType::Flag, ALL_OWNERS),
-    ("environment", ValueType::Tables, ALL_OWNERS),
+    ("environment", ValueType::DictOrList, ALL_OWNERS),
     ("ignore_errors", ValueType::Flag, ALL_OWNERS),
     ("ignore_unreachable", ValueType::Flag, ALL_OWNERS),
-    ("module_defaults", ValueType::Tables, ALL_OWNERS),
+    ("module_defaults", ValueType::DictOrList, ALL_OWNERS),
     ("no_log", ValueType::Flag, ALL_OWNERS),
     ("port", ValueType::Number, ALL_OWNERS),
     ("remote_user", ValueType::Text, ALL_OWNERS),
@@ -109,8 +109,8 @@ const KEYWORDS: &[(&str, ValueType, u8)] = &[
     ("revert_after", ValueType::Text, BLOCKS),
     // The shared keywords end here: see `SHARED_KEYWORD_COUNT`.
     ("name", ValueType::Text, ALL_OWNERS),
-    ("tags", ValueType::Texts, ALL_OWNERS),
-    ("vars", ValueType::Table, ALL_OWNERS),
+    ("tags", ValueType::TextOrList, ALL_OWNERS),
+    ("vars", ValueType::Dict, ALL_OWNERS),
     ("when", ValueType::Any, ROLES + 16),
     ("role", ValueType::Text, Owner::Role as u8),
     ("import_playbook", ValueType::Text, Owner::Import as u8),
@@ -120,7 +120,7 @@ const KEYWORDS: &[(&str, ValueType, u8)] = &[
     ("fact_path", ValueType::Text, Owner::Play as u8),
     ("force_handlers", ValueType::Flag, Owner::Play as u8),
     ("gather_facts", ValueType::Flag, Owner::Play as u8),
-    ("gather_subset", ValueType::Texts, Owner::Play as u8),
+    ("gather_subset", ValueType::TextOrList, Owner::Play as u8),
     ("gather_timeout", ValueType::Number, Owner::Play as u8),
     ("handlers", ValueType::List, Owner::Play as u8),
     ("hosts", ValueType::Any, Owner::Play as u8),
@@ -134,12 +134,12 @@ const KEYWORDS: &[(&str, ValueType, u8)] = &[
     ("tasks", ValueType::List, Owner::Play as u8),
     ("user", ValueType::Text, Owner::Play as u8),
     ("validate_argspec", ValueType::Any, Owner::Play as u8),
-    ("vars_files", ValueType::Texts, Owner::Play as u8),
-    ("vars_prompt", ValueType::Tables, Owner::Play as u8),
+    ("vars_files", ValueType::TextOrList, Owner::Play as u8),
+    ("vars_prompt", ValueType::DictOrList, Owner::Play as u8),
     ("block", ValueType::List, Owner::Block as u8),
     ("rescue", ValueType::List, Owner::Block as u8),
     ("always", ValueType::List, Owner::Block as u8),
-    ("notify", ValueType::Texts, BLOCKS),
+    ("notify", ValueType::TextOrList, BLOCKS),
     ("action", ValueType::Any, TASKS),
     ("local_action", ValueType::Any, TASKS),
     ("args", ValueType::Any, TASKS),
@@ -150,10 +150,10 @@ const KEYWORDS: &[(&str, ValueType, u8)] = &[
     ("delay", ValueType::Number, TASKS),
     ("retries", ValueType::Number, TASKS),
     ("until", ValueType::Any, TASKS),
-    ("register", ValueType::Named, TASKS),
+    ("register", ValueType::TextOrDict, TASKS),
     ("loop", ValueType::Any, TASKS),
-    ("loop_control", ValueType::Table, TASKS),
-    ("listen", ValueType::Texts, Owner::Handler as u8),
+    ("loop_control", ValueType::Dict, TASKS),
+    ("listen", ValueType::TextOrList, Owner::Handler as u8),
 ];
 
 /// The number of leading entries of [`KEYWORDS`] that are stored in [`Keywords::others`].
@@ -224,18 +224,18 @@ fn describe_type_mismatch(value_type: ValueType, node: &Node) -> Option<&'static
         (_, Data::Null)
         | (ValueType::Any, _)
         | (ValueType::Flag | ValueType::Number, Data::Vault(_)) => true,
-        (ValueType::Text | ValueType::Texts, Data::List(_)) => value_type == ValueType::Texts,
-        (ValueType::Text | ValueType::Texts, data) => !matches!(data, Data::Map(_)),
-        (ValueType::Named, data) => !matches!(data, Data::List(_)),
+        (ValueType::Text | ValueType::TextOrList, Data::List(_)) => value_type == ValueType::TextOrList,
+        (ValueType::Text | ValueType::TextOrList, data) => !matches!(data, Data::Map(_)),
+        (ValueType::TextOrDict, data) => !matches!(data, Data::List(_)),
         (ValueType::Flag, Data::Str(s)) => is_template(s) || is_boolean_literal(s),
         (ValueType::Flag, data) => matches!(data, Data::Bool(_) | Data::Int(0 | 1)),
         (ValueType::Number, Data::Str(s)) => {
             is_template(s) || s.trim().trim_end_matches('%').parse::<f64>().is_ok()
         }
         (ValueType::Number, data) => matches!(data, Data::Int(_) | Data::Float(_)),
-        (ValueType::Tables, Data::Str(s)) => is_template(s),
-        (ValueType::Tables, data) => matches!(data, Data::Map(_) | Data::List(_)),
-        (ValueType::Table, data) => matches!(data, Data::Map(_)),
+        (ValueType::DictOrList, Data::Str(s)) => is_template(s),
+        (ValueType::DictOrList, data) => matches!(data, Data::Map(_) | Data::List(_)),
+        (ValueType::Dict, data) => matches!(data, Data::Map(_)),
         (ValueType::List, data) => matches!(data, Data::List(_)),
     };
     let expected = match value_type {
@@ -243,10 +243,10 @@ fn describe_type_mismatch(value_type: ValueType, node: &Node) -> Option<&'static
         ValueType::Text => "text",
         ValueType::Flag => "a boolean",
         ValueType::Number => "a number",
-        ValueType::Table | ValueType::Tables => "a dictionary",
+        ValueType::Dict | ValueType::DictOrList => "a dictionary",
         ValueType::List => "a list",
-        ValueType::Texts => "text or a list",
-        ValueType::Named => "a name, or a dictionary of names and expressions",
+        ValueType::TextOrList => "text or a list",
+        ValueType::TextOrDict => "a name, or a dictionary of names and expressions",
     };
     (!is_valid).then_some(expected)
 }

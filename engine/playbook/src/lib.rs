@@ -48,20 +48,20 @@ use std::path::PathBuf;
 use std::sync::Arc;
 
 /// Returns true if the `module_defaults` entry `group/NAME` applies to a module.
-pub fn in_group(module: &str, group: &str, near: &std::path::Path) -> bool {
-    in_group_among(module, group, near, &library::searched_collections(None))
+pub fn in_group(module: &str, group: &str, search_from: &std::path::Path) -> bool {
+    in_group_among(module, group, search_from, &library::searched_collections(None))
 }
 
 /// Like [`in_group`], but looks up unqualified names in `collections`.
 pub fn in_group_among(
     module: &str,
     group: &str,
-    near: &std::path::Path,
+    search_from: &std::path::Path,
     collections: &[String],
 ) -> bool {
     use language::collections::runtime::{in_group_with, is_named_after};
     let native = modules::registry::find(module);
-    in_group_with(module, group, near, collections, |collection, name| {
+    in_group_with(module, group, search_from, collections, |collection, name| {
         native.is_some_and(|native| {
             native.collection == collection && is_named_after(native.name, name)
         })

@@ -105,11 +105,11 @@ fn keyword_value_schema(name: &str, schema: ValueType) -> Value {
         (_, ValueType::Text) => reference("text"),
         (_, ValueType::Flag) => reference("flag"),
         (_, ValueType::Number) => reference("number"),
-        (_, ValueType::Table) => reference("table"),
-        (_, ValueType::Tables) => reference("tables"),
+        (_, ValueType::Dict) => reference("table"),
+        (_, ValueType::DictOrList) => reference("tables"),
         (_, ValueType::List) => json!({"type": ["array", "null"]}),
-        (_, ValueType::Texts) => reference("texts"),
-        (_, ValueType::Named) => {
+        (_, ValueType::TextOrList) => reference("texts"),
+        (_, ValueType::TextOrDict) => {
             json!({"anyOf": [reference("text"), {"type": "object", "additionalProperties": reference("text")}]})
         }
     }

@@ -14,21 +14,21 @@ pub struct Table(Arc<Indexed>);
 #[derive(Debug, Default)]
 struct Indexed {
     vars: Vars,
-    places: HashMap<String, usize>,
+    index_by_name: HashMap<String, usize>,
 }
 
 impl Table {
     /// Returns the last definition of a name.
     pub fn get(&self, name: &str) -> Option<&Node> {
-        self.0.places.get(name).map(|place| &self.0.vars[*place].1)
+        self.0.index_by_name.get(name).map(|index| &self.0.vars[*index].1)
     }
 }
 
 impl From<Vars> for Table {
     fn from(vars: Vars) -> Table {
-        let places =
-            vars.iter().enumerate().map(|(place, (name, _))| (name.clone(), place)).collect();
-        Table(Arc::new(Indexed { vars, places }))
+        let index_by_name =
+            vars.iter().enumerate().map(|(index, (name, _))| (name.clone(), index)).collect();
+        Table(Arc::new(Indexed { vars, index_by_name }))
     }
 }
 

@@ -8,7 +8,7 @@ pub(super) enum DecodeError {
     Utf8(Vec<u8>, usize),
     /// The byte-order mark indicates UTF-32, which is unsupported, or UTF-16 followed by invalid
     /// data.
-    Marked(&'static str),
+    ByteOrderMark(&'static str),
 }
 
 /// Decodes UTF-8, or UTF-16 with a byte-order mark (which PowerShell's `>` writes). If all line
@@ -20,7 +20,7 @@ pub(super) enum DecodeError {
 pub(super) fn decode_text(bytes: Vec<u8>) -> Result<String, DecodeError> {
     // The UTF-32LE byte-order mark starts with the UTF-16LE one, so check it first.
     if bytes.starts_with(&[0xff, 0xfe, 0, 0]) || bytes.starts_with(&[0, 0, 0xfe, 0xff]) {
-        return Err(DecodeError::Marked("UTF-32"));
+        return Err(DecodeError::ByteOrderMark("UTF-32"));
     }
     let text = match bytes.as_slice() {
         [0xff, 0xfe, utf16 @ ..] => decode_utf16(utf16, u16::from_le_bytes)?,
@@ -34,11 +34,11 @@ pub(super) fn decode_text(bytes: Vec<u8>) -> Result<String, DecodeError> {
 }
 
 fn decode_utf16(bytes: &[u8], unit: fn([u8; 2]) -> u16) -> Result<String, DecodeError> {
-    let (pairs, []) = bytes.as_chunks::<2>() else { return Err(DecodeError::Marked("UTF-16")) };
+    let (pairs, []) = bytes.as_chunks::<2>() else { return Err(DecodeError::ByteOrderMark("UTF-16")) };
     let units = pairs.iter().map(|pair| unit(*pair));
     char::decode_utf16(units)
         .collect::<Result<String, _>>()
-        .map_err(|_| DecodeError::Marked("UTF-16"))
+        .map_err(|_| DecodeError::ByteOrderMark("UTF-16"))
 }
 
 #[cfg(test)]
@@ -70,17 +70,17 @@ mod tests {
         assert_eq!(decode_text(b"ok\xe4".to_vec()), Err(DecodeError::Utf8(b"ok\xe4".to_vec(), 2)));
         assert_eq!(
             decode_text(b"\xff\xfea".to_vec()),
-            Err(DecodeError::Marked("UTF-16")),
+            Err(DecodeError::ByteOrderMark("UTF-16")),
             "half a character"
         );
         assert_eq!(
             decode_text(b"\xff\xfe\x00\xd8a\0".to_vec()),
-            Err(DecodeError::Marked("UTF-16")),
+            Err(DecodeError::ByteOrderMark("UTF-16")),
             "half a pair"
         );
         assert_eq!(
             decode_text(b"\xff\xfe\0\0a\0\0\0".to_vec()),
-            Err(DecodeError::Marked("UTF-32"))
+            Err(DecodeError::ByteOrderMark("UTF-32"))
         );
     }
 }

@@ -32,7 +32,7 @@ enum State {
     /// Removed. Holds the length of `creators` at the time of removal.
     Removed(usize),
     /// Unknown until apply. Holds a noun phrase for what the path depends on.
-    Open(String),
+    Unknown(String),
 }
 
 /// A task that may create arbitrary files.
@@ -115,7 +115,7 @@ pub fn mark_removed(path: &Path) {
 /// Records that the content of a path is unknown until apply because it depends on `dependency`, a
 /// noun phrase.
 pub fn mark_content_unknown(path: &Path, dependency: &str) {
-    write_planned().paths.insert(absolute_path(path), State::Open(dependency.to_owned()));
+    write_planned().paths.insert(absolute_path(path), State::Unknown(dependency.to_owned()));
 }
 
 /// Records that a task called `name`, with the arguments `arguments`, would run and may create any
@@ -201,7 +201,7 @@ pub fn matching(
     for (path, state) in planned.paths.iter().filter(|(path, _)| is_match(&path.to_string_lossy()))
     {
         match state {
-            State::Open(dependency) => {
+            State::Unknown(dependency) => {
                 return Err(format!("{}, which depends on {dependency}", path.display()));
             }
             State::File { .. } if !files.iter().any(|file| absolute_path(file) == *path) => {
@@ -283,7 +283,7 @@ impl Planned {
             Some((true, State::Folder)) => {
                 return if files_only { Found::Missing } else { Found::There(path.to_path_buf()) };
             }
-            Some((_, State::Open(dependency))) => {
+            Some((_, State::Unknown(dependency))) => {
                 return Found::Open(format!("{}, which depends on {dependency}", path.display()));
             }
             Some((_, State::Removed(creators))) => *creators,

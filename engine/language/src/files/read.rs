@@ -103,7 +103,7 @@ fn encoding_error(path: &Path, error: &decode::DecodeError) -> Diagnostic {
     let diagnostic = Diagnostic::input(format!("`{}` is not UTF-8 text", path.display()));
     let (bytes, valid_len) = match error {
         decode::DecodeError::Utf8(bytes, valid_len) => (bytes, *valid_len),
-        decode::DecodeError::Marked(encoding) => {
+        decode::DecodeError::ByteOrderMark(encoding) => {
             return diagnostic.hint(format!(
                 "it looks like {encoding}, but is corrupt or truncated; save it as UTF-8"
             ));

@@ -71,7 +71,7 @@ impl Callbacks {
             .send(message)
             .map_err(|plugin_error| Box::new(callback_error(plugin_error, &self.project_file)))?;
         loop {
-            let line = self.helper.line().map_err(|plugin_error| {
+            let line = self.helper.read_line().map_err(|plugin_error| {
                 Box::new(callback_error(plugin_error, &self.project_file))
             })?;
             let reply: Json = serde_json::from_str(&line).unwrap_or_default();

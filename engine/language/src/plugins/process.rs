@@ -34,23 +34,23 @@ thread_local! {
 }
 
 /// Sends a request to the shared Python process, starting it if necessary, and returns the reply.
-/// `answers` handles the plugin's own requests in the meantime. The plugin file, `path`, is
+/// `handler` handles the plugin's own requests in the meantime. The plugin file, `path`, is
 /// recorded as an input of the plan.
 pub(super) fn send_request(
     request: &Json,
     path: &Path,
-    answers: &mut Answers<'_>,
+    handler: &mut Answers<'_>,
 ) -> Result<Value, PluginError> {
     // A saved plan is valid only with the plugins that it was made with.
     let _ = crate::files::inputs::read(path);
     if let Some(helper) = WAITING_PROCESS.take() {
-        let (helper, reply) = helper.run_request(request, answers);
+        let (helper, reply) = helper.run_request(request, handler);
         WAITING_PROCESS.set(Some(helper));
         return reply;
     }
     let mut idle = IDLE_PROCESS.lock().unwrap_or_else(PoisonError::into_inner);
     let helper = idle.take().map_or_else(|| Helper::start(path), Ok)?;
-    let (helper, reply) = helper.run_request(request, answers);
+    let (helper, reply) = helper.run_request(request, handler);
     // Discard a process that has exited, so that the next call starts a new one.
     *idle = Some(helper).filter(|_| !matches!(reply, Err(PluginError::NoPython(_))));
     reply
@@ -59,18 +59,18 @@ pub(super) fn send_request(
 /// The pool of idle action processes.
 static ACTION_POOL: Mutex<Vec<Helper>> = Mutex::new(Vec::new());
 
-/// Like `send_request`, but uses a dedicated process from the pool, so that a slow action does not block
-/// other plugins.
+/// Like `send_request`, but uses a dedicated process from the pool, so that a slow action does not
+/// block other plugins.
 pub(super) fn send_action_request(
     request: &Json,
     path: &Path,
-    answers: &mut Answers<'_>,
+    handler: &mut Answers<'_>,
 ) -> Result<Value, PluginError> {
     let _ = crate::files::inputs::read(path);
     let lock_pool = || ACTION_POOL.lock().unwrap_or_else(PoisonError::into_inner);
     let idle = lock_pool().pop();
     let (helper, reply) =
-        idle.map_or_else(|| Helper::start(path), Ok)?.run_request(request, answers);
+        idle.map_or_else(|| Helper::start(path), Ok)?.run_request(request, handler);
     if !matches!(reply, Err(PluginError::NoPython(_))) {
         lock_pool().push(helper);
     }
@@ -121,12 +121,12 @@ impl Helper {
     fn run_request(
         mut self,
         request: &Json,
-        answers: &mut Answers<'_>,
+        handler: &mut Answers<'_>,
     ) -> (Helper, Result<Value, PluginError>) {
         let mut received = self.exchange(request);
         while let Ok(HelperMessage::Request(plugin_request)) = received {
             WAITING_PROCESS.set(Some(self));
-            let reply = answers(plugin_request);
+            let reply = handler(plugin_request);
             // Any nested call that took the process has put it back.
             let Some(restored) = WAITING_PROCESS.take() else {
                 unreachable!("the plugin process is in use by another thread")
@@ -150,7 +150,7 @@ impl Helper {
     fn exchange(&mut self, message: &Json) -> Result<HelperMessage, PluginError> {
         self.send(message)?;
         loop {
-            let line = self.line()?;
+            let line = self.read_line()?;
             match messages::parse_message(&line) {
                 Some(HelperMessage::FindModule(name)) => {
                     let file = modules::find(&name).map(|file| Value::str(file.to_string_lossy()));
@@ -172,7 +172,7 @@ impl Helper {
     }
 
     /// Reads a line.
-    pub(super) fn line(&mut self) -> Result<String, PluginError> {
+    pub(super) fn read_line(&mut self) -> Result<String, PluginError> {
         let mut line = String::new();
         match self.output.read_line(&mut line) {
             Ok(1..) => Ok(line),

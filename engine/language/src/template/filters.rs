@@ -12,7 +12,7 @@ pub(crate) mod text;
 
 use super::scope::omit::{OMIT, contains_omitted, without_omitted};
 use super::values::call_arguments::{Call, DataFilter, ValueFilter};
-use super::values::convert::{argument, text_of, to_jinja};
+use super::values::convert::{to_plain_data, text_of, to_jinja};
 use super::values::errors::plugin_error;
 use super::values::undefined::{ChainableUndefined, first_gap};
 use containers::{dicts, json_query, keys, lists, random, select, sets};
@@ -108,24 +108,24 @@ pub(crate) fn register_filters(environment: &mut Environment<'static>) {
         environment.add_filter(
             *name,
             move |args: Rest<ValueOrKwargs>| -> Result<JinjaValue, Error> {
-                let call = Call::filter_defined(args)?;
+                let call = Call::filter_with_empty_else(args)?;
                 if call.is_undefined() {
-                    return Ok(ChainableUndefined::plain(call.value));
+                    return Ok(ChainableUndefined::unchain(call.value));
                 }
                 if let Some(gap) = first_gap(&call) {
                     return Ok(gap);
                 }
                 arguments::reject_unknown_keywords(name, &call)
                     .map_err(|e| filter_error(name, e))?;
-                let value = argument(&call.value)?;
+                let value = to_plain_data(&call.value)?;
                 let value = if takes_as_string(name, &call.value) {
                     Value::from(text_of(&call.value)?)
                 } else {
                     value
                 };
                 let filtered = filter(&value, &call).map_err(|e| filter_error(name, e))?;
-                // If the result is a string, recompute it without the omitted values. Filters that pass
-                // `omit` through still do so.
+                // If the result is a string, recompute it without the omitted values. Filters that
+                // pass `omit` through still do so.
                 let is_text = filtered.as_str().is_some_and(|text| text != OMIT);
                 let filtered = match &value {
                     Value::Str(text) if is_text && **text == *OMIT => {
@@ -152,10 +152,10 @@ pub(crate) fn register_filters(environment: &mut Environment<'static>) {
                 let call = if accepts_undefined {
                     Call::filter(args)?
                 } else {
-                    Call::filter_defined(args)?
+                    Call::filter_with_empty_else(args)?
                 };
                 if call.is_undefined() && !accepts_undefined {
-                    return Ok(ChainableUndefined::plain(call.value));
+                    return Ok(ChainableUndefined::unchain(call.value));
                 }
                 if let Some(gap) = first_gap(&call) {
                     return Ok(gap);
@@ -163,7 +163,7 @@ pub(crate) fn register_filters(environment: &mut Environment<'static>) {
                 arguments::reject_unknown_keywords(name, &call)
                     .map_err(|e| filter_error(name, e))?;
                 filter(state, &call)
-                    .map(ChainableUndefined::plain)
+                    .map(ChainableUndefined::unchain)
                     .map_err(|e| filter_error(name, e))
             },
         );

@@ -8,7 +8,7 @@ use super::filters::text::urls::Url;
 use super::filters::text::versions::version;
 use super::rendering::plugins;
 use super::values::call_arguments::{Call, float};
-use super::values::convert::{argument, list_of, text_of};
+use super::values::convert::{to_plain_data, list_of, text_of};
 use super::values::errors::{plugin_error, template_error};
 use super::values::keys::Keys;
 use super::values::undefined::first_gap;
@@ -65,14 +65,14 @@ const TESTS: &[(&str, Test)] = &[
     (">=", |c| is_ordered(c, Ordering::is_ge)),
     ("in", |c| contains_item(c.required(0, "seq")?, &c.value)),
     ("contains", |c| contains_item(&c.value, c.required(0, "value")?)),
-    ("subset", |c| subset(&argument(&c.value)?, &c.required_data(0, "b")?)),
-    ("issubset", |c| subset(&argument(&c.value)?, &c.required_data(0, "b")?)),
-    ("superset", |c| subset(&c.required_data(0, "b")?, &argument(&c.value)?)),
-    ("issuperset", |c| subset(&c.required_data(0, "b")?, &argument(&c.value)?)),
-    ("any", |c| Ok(list_of(&argument(&c.value)?)?.iter().any(Value::truthy))),
-    ("all", |c| Ok(list_of(&argument(&c.value)?)?.iter().all(Value::truthy))),
-    ("nan", |c| Ok(matches!(argument(&c.value)?, Value::Float(float) if float.is_nan()))),
-    ("isnan", |c| Ok(matches!(argument(&c.value)?, Value::Float(float) if float.is_nan()))),
+    ("subset", |c| subset(&to_plain_data(&c.value)?, &c.required_data(0, "b")?)),
+    ("issubset", |c| subset(&to_plain_data(&c.value)?, &c.required_data(0, "b")?)),
+    ("superset", |c| subset(&c.required_data(0, "b")?, &to_plain_data(&c.value)?)),
+    ("issuperset", |c| subset(&c.required_data(0, "b")?, &to_plain_data(&c.value)?)),
+    ("any", |c| Ok(list_of(&to_plain_data(&c.value)?)?.iter().any(Value::truthy))),
+    ("all", |c| Ok(list_of(&to_plain_data(&c.value)?)?.iter().all(Value::truthy))),
+    ("nan", |c| Ok(matches!(to_plain_data(&c.value)?, Value::Float(float) if float.is_nan()))),
+    ("isnan", |c| Ok(matches!(to_plain_data(&c.value)?, Value::Float(float) if float.is_nan()))),
     ("version", version),
     ("version_compare", version),
     ("search", |c| regex_test(c, "search")),
@@ -174,7 +174,7 @@ fn is_plugin(kind: Kind, name: &JinjaValue) -> bool {
 
 /// Returns the tested value as a string.
 fn text(call: &Call) -> Result<String, Error> {
-    argument(&call.value).map(|v| v.to_string())
+    to_plain_data(&call.value).map(|v| v.to_string())
 }
 
 fn is_iterable(value: &JinjaValue) -> bool {
@@ -190,7 +190,7 @@ fn is_iterable(value: &JinjaValue) -> bool {
 
 /// Returns true if dividing the tested number leaves this remainder.
 fn has_remainder(call: &Call, divisor: &Value, remainder: u8) -> Result<bool, Error> {
-    let number = argument(&call.value)?;
+    let number = to_plain_data(&call.value)?;
     let (true, Some(x), Some(y)) =
         (integers::is_number(&call.value), float(&number), float(divisor))
     else {
@@ -204,7 +204,7 @@ fn has_remainder(call: &Call, divisor: &Value, remainder: u8) -> Result<bool, Er
 }
 
 fn truthy(call: &Call) -> Result<bool, Error> {
-    let value = argument(&call.value)?;
+    let value = to_plain_data(&call.value)?;
     if !call.flag(0, "convert_bool")? {
         return Ok(value.truthy());
     }
@@ -220,7 +220,7 @@ fn truthy(call: &Call) -> Result<bool, Error> {
 
 fn equal(call: &Call) -> Result<bool, Error> {
     call.required_data(0, "other")?;
-    argument(&call.value)?;
+    to_plain_data(&call.value)?;
     comparison::equal(&call.value, call.required(0, "other")?)
 }
 
@@ -231,14 +231,14 @@ fn is_ordered(call: &Call, predicate: fn(Ordering) -> bool) -> Result<bool, Erro
 /// Returns true if the item is in a list, a key of a dictionary, or a substring of a string, as
 /// Python's `in` does.
 fn contains_item(container: &JinjaValue, item: &JinjaValue) -> Result<bool, Error> {
-    let needle = argument(item)?;
+    let needle = to_plain_data(item)?;
     if matches!(container.kind(), ValueKind::Seq | ValueKind::Iterable) {
         return Ok(comparison::position(&sequences::items(container)?, item)?.is_some());
     }
     if let Some(keys) = Keys::of(container) {
         return Ok(keys.contains(item));
     }
-    Ok(match argument(container)? {
+    Ok(match to_plain_data(container)? {
         Value::Map(m) => m.contains_key(&needle),
         Value::Str(s) => s.contains(needle.to_string().as_str()),
         other => {
@@ -261,7 +261,7 @@ fn subset(small: &Value, large: &Value) -> Result<bool, Error> {
 fn result_flag(call: &Call, flag: &str) -> Result<bool, Error> {
     let value = &call.value;
     if value.kind() != ValueKind::Map {
-        let kind = argument(value)?.python_type();
+        let kind = to_plain_data(value)?.python_type();
         return Err(template_error(format!(
             "The '{flag}' test expects a dictionary, the result of a task, not {kind}"
         )));
@@ -271,7 +271,7 @@ fn result_flag(call: &Call, flag: &str) -> Result<bool, Error> {
         if flag == "changed" {
             let results = value.get_item(&JinjaValue::from("results"))?;
             if !results.is_undefined() {
-                let results = argument(&results)?;
+                let results = to_plain_data(&results)?;
                 return Ok(results
                     .as_list()
                     .unwrap_or_default()
@@ -281,7 +281,7 @@ fn result_flag(call: &Call, flag: &str) -> Result<bool, Error> {
         }
         return Ok(false);
     }
-    Ok(argument(&found)?.truthy())
+    Ok(to_plain_data(&found)?.truthy())
 }
 
 /// Returns the `started` or `finished` flag of an async task's result; true if the result has no
@@ -297,7 +297,7 @@ fn async_flag(call: &Call, flag: &str) -> Result<bool, Error> {
 fn tagged_with(call: &Call) -> Result<bool, Error> {
     match call.required_data(0, "tag_name")?.as_str() {
         Some("TrustedAsTemplate") => Ok(call.value.as_str().is_some_and(|text| {
-            frame::Frame::running().is_some_and(|frame| frame.is_written(text))
+            frame::Frame::running().is_some_and(|frame| frame.is_user_written(text))
         })),
         other => Err(template_error(format!(
             "only the tag TrustedAsTemplate is known, not {}",
@@ -315,9 +315,9 @@ fn path(call: &Call) -> Result<PathBuf, Error> {
 }
 
 /// Returns true if a controller path exists once the planned changes are made.
-fn path_exists(call: &Call, file: bool) -> Result<bool, Error> {
+fn path_exists(call: &Call, files_only: bool) -> Result<bool, Error> {
     use crate::files::planned::{Found, at};
-    match at(&path(call)?, file) {
+    match at(&path(call)?, files_only) {
         Found::There(_) => Ok(true),
         Found::Missing => Ok(false),
         Found::Open(reason) => Err(taint::unknown(&reason)),

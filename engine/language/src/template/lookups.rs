@@ -16,7 +16,7 @@ use super::rendering::evaluate::{self, compute_as_data, node_value};
 use super::rendering::plugins;
 use super::scope::{cache, guess};
 use super::values::call_arguments::{self, Call};
-use super::values::convert::{self, argument, to_jinja};
+use super::values::convert::{self, to_plain_data, to_jinja};
 use super::values::errors::{
     diagnose, from_diagnostic, plugin_error, record_missing_variable, template_error,
     undefined_cause, with_plugin_hint,
@@ -106,8 +106,8 @@ impl Implementation {
         }
     }
 
-    /// Returns true if the lookup depends only on its terms, variables and the project's files. Only
-    /// such lookups run in a confined process.
+    /// Returns true if the lookup depends only on its terms, variables and the project's files.
+    /// Only such lookups run in a confined process.
     fn reads_only_project(&self, short_name: &str) -> bool {
         let tables = [lists::LOOKUPS, sequence::LOOKUPS, files::LOOKUPS, tables::LOOKUPS];
         let mut names = tables.into_iter().flatten().map(|(name, _)| *name);
@@ -131,7 +131,7 @@ impl Implementation {
             _ if confinement::is_active() && !self.reads_only_project(short_name) => {
                 Err(taint::unknown(&format!("the lookup `{short_name}`")))
             }
-            _ if guess::is_guess() => Err(template_error("its task has not started")),
+            _ if guess::is_speculative() => Err(template_error("its task has not started")),
             Implementation::BuiltIn(_) if !EXTERNAL_LOOKUPS.contains(&short_name) => Ok(()),
             // In a plan, `password` only reads files.
             _ if short_name != "password" && !frame.may_execute() => {
@@ -175,10 +175,10 @@ pub(crate) fn lookup_function(
     wants_list: bool,
 ) -> std::result::Result<JinjaValue, Error> {
     cache::mark_uncacheable();
-    if call.positions.is_empty() {
+    if call.positional.is_empty() {
         return Err(template_error("a lookup needs a name"));
     }
-    let name = argument(&call.positions.remove(0))?.to_string();
+    let name = to_plain_data(&call.positional.remove(0))?.to_string();
     let frame =
         Frame::running().ok_or_else(|| template_error("a lookup needs a variable scope"))?;
     let wants_list = call.flag_or_none(usize::MAX, "wantlist")?.unwrap_or(wants_list);
@@ -187,7 +187,7 @@ pub(crate) fn lookup_function(
     let default_is_undefined = call.by_name("default").is_some_and(call_arguments::is_undefined);
     call.named.retain(|(option, _)| !matches!(option.as_str(), "wantlist" | "errors"));
     let results = find(&name).and_then(|lookup| {
-        let terms = call.all()?;
+        let terms = call.positional_data()?;
         taint::require_known("the lookup")?;
         lookup.require_task_started(&name, &frame)?;
         Ok(lookup.run(

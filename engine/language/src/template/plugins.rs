@@ -66,15 +66,15 @@ impl PluginResolver for Resolver {
 /// by their first argument.
 pub(super) fn register_dispatchers(environment: &mut Environment<'static>) {
     environment.add_filter(DISPATCH_PLUGIN, |args: Rest<ValueOrKwargs>| {
-        call(Kind::Filter, Call::filter_defined(args)?)
+        call(Kind::Filter, Call::filter_with_empty_else(args)?)
     });
     environment.add_test(DISPATCH_PLUGIN, |args: Rest<ValueOrKwargs>| {
-        call(Kind::Test, Call::filter_defined(args)?).map(|v| v.is_true())
+        call(Kind::Test, Call::filter_with_empty_else(args)?).map(|v| v.is_true())
     });
 }
 
 /// Calls the user's filter or test that the call's first positional argument names.
 fn call(kind: Kind, mut call: Call) -> Result<JinjaValue, Error> {
-    let name = call.positions.remove(0).as_str().unwrap_or_default().to_owned();
+    let name = call.positional.remove(0).as_str().unwrap_or_default().to_owned();
     user_plugins::call(kind, &name, &call)
 }

@@ -46,19 +46,19 @@ impl Redaction {
         Redaction { texts }
     }
 
-    /// Returns this redaction plus the secrets in `others` that have at least `MIN_LINE_BYTES`
+    /// Returns this redaction plus the secrets in `additional` that have at least `MIN_LINE_BYTES`
     /// bytes; `None` if that adds nothing.
-    pub fn with_long(&self, others: &Redaction) -> Option<Redaction> {
-        self.with_texts(others, MIN_LINE_BYTES)
+    pub fn with_long(&self, additional: &Redaction) -> Option<Redaction> {
+        self.with_texts(additional, MIN_LINE_BYTES)
     }
 
-    /// Returns this redaction plus all secrets in `others`; `None` if that adds nothing.
-    pub fn with_all(&self, others: &Redaction) -> Option<Redaction> {
-        self.with_texts(others, 0)
+    /// Returns this redaction plus all secrets in `additional`; `None` if that adds nothing.
+    pub fn with_all(&self, additional: &Redaction) -> Option<Redaction> {
+        self.with_texts(additional, 0)
     }
 
-    fn with_texts(&self, others: &Redaction, min_bytes: usize) -> Option<Redaction> {
-        let new: Vec<&String> = others
+    fn with_texts(&self, additional: &Redaction, min_bytes: usize) -> Option<Redaction> {
+        let new: Vec<&String> = additional
             .texts
             .iter()
             .filter(|text| text.len() >= min_bytes && !self.texts.contains(text))

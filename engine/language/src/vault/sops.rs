@@ -100,11 +100,11 @@ pub(super) fn decrypt_variables(source: &Source) -> Result<Option<Source>> {
         };
         Ok(documents.iter().map(text).collect::<Vec<_>>().join("\n---\n"))
     };
-    let installed = || program::decrypt(source.text(), (format, format), None, &options);
+    let run_sops = || program::decrypt(source.text(), (format, format), None, &options);
     // The built-in decryption returns timestamps as strings.
     let prefers_program = source.text().contains(",type:time]");
     let text =
-        first_success(built_in, installed, prefers_program, &options).map_err(|failure| {
+        first_success(built_in, run_sops, prefers_program, &options).map_err(|failure| {
             let place = Place { source: source.clone(), line: 1, column: 1, length: 0 };
             let error =
                 Diagnostic::input(format!("SOPS has encrypted this file, and {}", failure.summary))
@@ -137,25 +137,25 @@ pub(crate) fn decrypt_file(
     let extract = selection.extract.as_deref();
     let built_in =
         || format_documents(&decrypt_built_in(&source, input, options)?, output, extract);
-    let installed = || program::decrypt(source.text(), (input, output), extract, options);
+    let run_sops = || program::decrypt(source.text(), (input, output), extract, options);
     // The text may be copied to a host, and only `sops` restores the comments and layout of YAML.
-    first_success(built_in, installed, output == Format::Yaml, options).map_err(add_path)
+    first_success(built_in, run_sops, output == Format::Yaml, options).map_err(add_path)
 }
 
 /// Tries the built-in decryption and an installed `sops`, and returns the first result. If both
 /// fail, the error has the reasons of both.
 fn first_success(
     built_in: impl Fn() -> services::Result<String>,
-    installed: impl Fn() -> Option<services::Result<String>>,
+    run_sops: impl Fn() -> Option<services::Result<String>>,
     prefers_program: bool,
     options: &Options,
 ) -> services::Result<String> {
     let is_required = options.needs_program.is_some();
-    let early_failure = match (prefers_program || is_required).then(&installed) {
+    let early_failure = match (prefers_program || is_required).then(&run_sops) {
         Some(Some(result)) if result.is_ok() || is_required => return result,
         early_result => early_result,
     };
-    built_in().or_else(|built_in_failure| match early_failure.unwrap_or_else(installed) {
+    built_in().or_else(|built_in_failure| match early_failure.unwrap_or_else(run_sops) {
         Some(result) => result.map_err(|program_failure| {
             Box::new(built_in_failure.note(program_failure.to_string()))
         }),
@@ -180,7 +180,8 @@ fn decrypt_built_in(
     Ok(decrypt_documents(&documents, &options.environment)?.iter().map(Value::revealed).collect())
 }
 
-/// Formats decrypted documents, or the part of the first at the path `extract`, as SOPS prints them.
+/// Formats decrypted documents, or the part of the first at the path `extract`, as SOPS prints
+/// them.
 fn format_documents(
     documents: &[Value],
     format: Format,

@@ -62,7 +62,7 @@ fn writes_what_ansible_vault_writes() {
         [(PLAIN_ID, secret("default", "geheim")), (PROD, secret("prod", "anders"))]
     {
         let envelope: Envelope = text.parse().unwrap();
-        assert_eq!(sealed(b"hello secret\n", &secret, &envelope.salt), text);
+        assert_eq!(encrypt_with_salt(b"hello secret\n", &secret, &envelope.salt), text);
     }
     let secret = secret("dev", "pw");
     let vault = Vault::new(vec![secret.clone()]);

@@ -23,8 +23,8 @@ pub(super) fn resolve(text: &str) -> Data {
         return Data::Str(text.into());
     }
     let is_exact = || {
-        let may_be_moment = text.as_bytes().get(4) == Some(&b'-');
-        may_be_moment && matches(&TIMESTAMP, text)
+        let may_be_timestamp = text.as_bytes().get(4) == Some(&b'-');
+        may_be_timestamp && matches(&TIMESTAMP, text)
             || text.len() > MAX_SAFE_INTEGER_CHARS && matches(&INTEGER, text)
     };
     let number = parse_integer(text).map(Data::Int).or_else(|| parse_float(text).map(Data::Float));

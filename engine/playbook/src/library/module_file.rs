@@ -11,18 +11,18 @@ const NON_MODULE_EXTENSIONS: [&str; 10] =
 
 /// The files found, by directory and module name, with the directory's modification time. A
 /// collection can have hundreds of modules, and every task looks one up for every host.
-static FOUND: Mutex<BTreeMap<PathBuf, (SystemTime, PathBuf)>> = Mutex::new(BTreeMap::new());
+static MODULE_FILE_CACHE: Mutex<BTreeMap<PathBuf, (SystemTime, PathBuf)>> = Mutex::new(BTreeMap::new());
 
 /// Finds the module `name` in a directory: a file with that name and any extension, or none.
 pub(super) fn find_module_file(folder: &Path, name: &str) -> Option<PathBuf> {
-    let found = || FOUND.lock().unwrap_or_else(PoisonError::into_inner);
+    let lock_cache = || MODULE_FILE_CACHE.lock().unwrap_or_else(PoisonError::into_inner);
     let (modified, key) = (folder.metadata().ok()?.modified().ok()?, folder.join(name));
-    let cached = found().get(&key).cloned();
+    let cached = lock_cache().get(&key).cloned();
     if let Some((_, file)) = cached.filter(|(time, file)| *time == modified && file.is_file()) {
         return Some(file);
     }
     let file = scan_directory(folder, name)?;
-    found().insert(key, (modified, file.clone()));
+    lock_cache().insert(key, (modified, file.clone()));
     Some(file)
 }
 

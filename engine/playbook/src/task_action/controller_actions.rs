@@ -3,7 +3,7 @@
 
 use Trait::{
     ArgumentsAreData, ChangesNoHost, DeclaresNothing, GathersFacts, HasModule, LikeModule,
-    ObservesOwnHostOnly, OnlyLooks, ReadsControllerFiles, Repeatable, RunsOncePerPlay,
+    ObservesOwnHostOnly, ReadOnly, ReadsControllerFiles, Repeatable, RunsOncePerPlay,
     TakesFreeText,
 };
 use host::module_traits;
@@ -47,7 +47,7 @@ pub enum Trait {
     /// Changes no host, so a plan need not show its possible effects.
     ChangesNoHost,
     /// Always read-only, so a plan need not show it.
-    OnlyLooks,
+    ReadOnly,
     /// Leaves no entry in a host's ledger.
     DeclaresNothing,
     /// Safe to prepare twice, so it may be prepared before earlier steps have finished.
@@ -140,7 +140,7 @@ pub(crate) const ACTIONS: &[Action] = &[
         doc: "Fails unless all conditions in `that` are true.",
         arguments: &["that", "fail_msg", "msg", "success_msg", "quiet"],
         needed: &[&["that"]],
-        traits: &[ChangesNoHost, OnlyLooks, DeclaresNothing, Repeatable, ObservesOwnHostOnly],
+        traits: &[ChangesNoHost, ReadOnly, DeclaresNothing, Repeatable, ObservesOwnHostOnly],
     },
     Action {
         name: "async_status",
@@ -154,14 +154,14 @@ pub(crate) const ACTIONS: &[Action] = &[
         doc: "Prints a message or the value of a variable.",
         arguments: &["msg", "var", "verbosity"],
         needed: &[],
-        traits: &[ChangesNoHost, OnlyLooks, DeclaresNothing, Repeatable, ObservesOwnHostOnly],
+        traits: &[ChangesNoHost, ReadOnly, DeclaresNothing, Repeatable, ObservesOwnHostOnly],
     },
     Action {
         name: "fail",
         doc: "Fails with a message.",
         arguments: &["msg"],
         needed: &[],
-        traits: &[ChangesNoHost, OnlyLooks, DeclaresNothing, Repeatable, ObservesOwnHostOnly],
+        traits: &[ChangesNoHost, ReadOnly, DeclaresNothing, Repeatable, ObservesOwnHostOnly],
     },
     Action {
         name: "fetch",
@@ -175,7 +175,7 @@ pub(crate) const ACTIONS: &[Action] = &[
         doc: "Gathers facts about the host.",
         arguments: &[],
         needed: &[],
-        traits: &[OnlyLooks, Repeatable, GathersFacts, HasModule],
+        traits: &[ReadOnly, Repeatable, GathersFacts, HasModule],
     },
     Action {
         name: "group_by",
@@ -251,7 +251,7 @@ pub(crate) const ACTIONS: &[Action] = &[
         doc: "Waits for a given time, or until Enter is pressed.",
         arguments: &["minutes", "seconds", "prompt", "echo"],
         needed: &[],
-        traits: &[ChangesNoHost, OnlyLooks, RunsOncePerPlay],
+        traits: &[ChangesNoHost, ReadOnly, RunsOncePerPlay],
     },
     Action {
         name: "raw",
@@ -296,7 +296,7 @@ pub(crate) const ACTIONS: &[Action] = &[
         needed: &[],
         traits: &[
             ChangesNoHost,
-            OnlyLooks,
+            ReadOnly,
             DeclaresNothing,
             ObservesOwnHostOnly,
             TakesFreeText,
@@ -363,6 +363,6 @@ pub(crate) const ACTIONS: &[Action] = &[
         doc: "Waits until the host is reachable.",
         arguments: &["timeout", "delay", "sleep", "connect_timeout"],
         needed: &[],
-        traits: &[OnlyLooks, LikeModule(&WAIT_FOR_CONNECTION)],
+        traits: &[ReadOnly, LikeModule(&WAIT_FOR_CONNECTION)],
     },
 ];

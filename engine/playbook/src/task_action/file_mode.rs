@@ -24,14 +24,14 @@ pub(super) fn decimal_mode_warning(module: &str, name: &str, value: &Node) -> Op
     // no more than the group.
     let (owner, group, others) =
         (intended_mode >> 6 & 7, intended_mode >> 3 & 7, intended_mode & 7);
-    let is_usual = group & !owner == 0 && others & !group == 0;
+    let is_plausible_octal = group & !owner == 0 && others & !group == 0;
     let is_mode = match registry::find(short_name(module)) {
         Some(module) => (module.arguments)()
             .iter()
             .any(|argument| argument.name == name && argument.kind == Kind::of("mode")),
         None => name == "mode" && short_name(module) == "template",
     };
-    (is_usual && is_mode).then(|| {
+    (is_plausible_octal && is_mode).then(|| {
         let warning = Diagnostic::input(format!(
             "`{name}: {written}` is a decimal number, so the mode is {number:04o}"
         ))

@@ -124,13 +124,13 @@ impl Fields<'_> {
         Some((code, number))
     }
 
-    fn small_number(&self, codes: &str, default: i8) -> Option<i8> {
+    fn number_or_default(&self, codes: &str, default: i8) -> Option<i8> {
         self.number(codes).map_or(Some(default), |(_, number)| number.try_into().ok())
     }
 
     fn datetime(&self) -> Option<Temporal> {
         let is_afternoon = self.last("p").is_some_and(|(_, text)| text.eq_ignore_ascii_case("pm"));
-        let hour = match self.small_number("HI", 0)? {
+        let hour = match self.number_or_default("HI", 0)? {
             hour if matches!(self.last("HI"), Some(('I', _))) => {
                 hour % 12 + if is_afternoon { 12 } else { 0 }
             }
@@ -138,7 +138,7 @@ impl Fields<'_> {
         };
         let fraction = fraction_nanos(self.last("f").map_or("", |(_, digits)| digits))?;
         let time =
-            Time::new(hour, self.small_number("M", 0)?, self.small_number("S", 0)?, fraction)
+            Time::new(hour, self.number_or_default("M", 0)?, self.number_or_default("S", 0)?, fraction)
                 .ok()?;
         let zone = match self.last("z") {
             Some((_, offset)) => Some(Zone {
@@ -188,7 +188,7 @@ impl Fields<'_> {
                 }
             }
             _ => {
-                return Date::new(year, self.small_number("mbBh", 1)?, self.small_number("de", 1)?)
+                return Date::new(year, self.number_or_default("mbBh", 1)?, self.number_or_default("de", 1)?)
                     .ok();
             }
         };

@@ -53,7 +53,7 @@ pub(crate) fn apply(
         (Some(Delta(micros)), "//", None) if right.is_integer() => {
             delta(Integer::div_floor(micros, &right.as_i64()?.into()))
         }
-        (Some(Delta(micros)), "/", None) => rounded(*micros as f64 / number(right)?),
+        (Some(Delta(micros)), "/", None) => rounded_delta(*micros as f64 / number(right)?),
         (Some(Delta(micros)), "*", None) => multiply_delta(*micros, right)?,
         (None, "*", Some(Delta(micros))) => multiply_delta(*micros, left)?,
         _ => return None,
@@ -71,7 +71,7 @@ fn delta(micros: i128) -> Result<JinjaValue, Error> {
     Ok(JinjaValue::from_object(Temporal::Delta(micros)))
 }
 
-fn rounded(micros: f64) -> Result<JinjaValue, Error> {
+fn rounded_delta(micros: f64) -> Result<JinjaValue, Error> {
     if micros.is_nan() {
         Err(out_of_range_error())
     } else {
@@ -83,7 +83,7 @@ fn multiply_delta(micros: i128, factor: &JinjaValue) -> Option<Result<JinjaValue
     Some(if factor.is_integer() {
         delta(micros.saturating_mul(factor.as_i64()?.into()))
     } else {
-        rounded(micros as f64 * number(factor)?)
+        rounded_delta(micros as f64 * number(factor)?)
     })
 }
 

@@ -93,12 +93,12 @@ pub(super) fn call(this: &Temporal, method: &str, call: &Call) -> Result<JinjaVa
                 "now" | "today" => {
                     datetime_at_instant(read_clock()?, zone_argument(call, 0, "tz")?)?
                 }
-                "utcnow" => naive(read_clock()?)?,
+                "utcnow" => naive_datetime(read_clock()?)?,
                 "fromtimestamp" => {
                     datetime_at_instant(timestamp()?, zone_argument(call, 1, "tz")?)?
                 }
-                "utcfromtimestamp" => naive(timestamp()?)?,
-                "fromordinal" => naive(
+                "utcfromtimestamp" => naive_datetime(timestamp()?)?,
+                "fromordinal" => naive_datetime(
                     (i128::from(call.int(0, "ordinal")?.unwrap_or(0)) - i128::from(EPOCH_ORDINAL))
                         * MICROS_PER_DAY,
                 )?,
@@ -126,7 +126,7 @@ fn with_type_of(model: &Temporal, value: Temporal) -> Temporal {
     }
 }
 
-fn naive(epoch_micros: i128) -> Result<Temporal, Error> {
+fn naive_datetime(epoch_micros: i128) -> Result<Temporal, Error> {
     from_epoch_micros(epoch_micros)
         .map(|clock| Temporal::DateTime(clock, None))
         .ok_or_else(out_of_range_error)
@@ -161,7 +161,7 @@ fn replace(this: &Temporal, clock: DateTime, call: &Call) -> Result<Temporal, Er
         Temporal::Time(_) => &FIELDS[3..7],
         _ => &FIELDS,
     };
-    if call.positions.first().is_some_and(|first| first.as_str().is_some()) {
+    if call.positional.first().is_some_and(|first| first.as_str().is_some()) {
         // The string method of the same name is meant.
         return Err(ErrorKind::UnknownMethod.into());
     }

@@ -3,7 +3,7 @@
 use crate::python::datetime::{Temporal, Zone, from_epoch_micros, local_zone, parse, strftime};
 use crate::template::datetime::{out_of_range_error, read_clock, seconds_to_micros};
 use crate::template::values::call_arguments::{Call, DataFilter, ValueFilter, float};
-use crate::template::values::convert::argument;
+use crate::template::values::convert::to_plain_data;
 use crate::template::values::errors::template_error;
 use jiff::civil::DateTime;
 use minijinja::value::{Rest, ValueOrKwargs};
@@ -39,13 +39,13 @@ pub(crate) fn format_current_time(format: &str) -> String {
 fn strftime(value: &Value, call: &Call) -> Result<Value, Error> {
     let unix_micros = match call.data(0, "second")? {
         None | Some(Value::Null) => read_clock()?,
-        Some(given) => {
+        Some(seconds) => {
             let invalid = || {
                 template_error(format!(
-                    "Invalid value for epoch value ({given}): expected seconds since 1970"
+                    "Invalid value for epoch value ({seconds}): expected seconds since 1970"
                 ))
             };
-            seconds_to_micros(float(&given).ok_or_else(invalid)?)?
+            seconds_to_micros(float(&seconds).ok_or_else(invalid)?)?
         }
     };
     let utc = call.flag(1, "utc")?;
@@ -59,7 +59,7 @@ fn strftime(value: &Value, call: &Call) -> Result<Value, Error> {
 
 fn to_datetime(call: &Call) -> Result<JinjaValue, Error> {
     let format = call.text(0, "format")?.unwrap_or_else(|| "%Y-%m-%d %H:%M:%S".into());
-    parse::strptime(&argument(&call.value)?.to_string(), &format)
+    parse::strptime(&to_plain_data(&call.value)?.to_string(), &format)
         .map(JinjaValue::from_object)
         .map_err(template_error)
 }

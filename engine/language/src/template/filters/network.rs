@@ -25,12 +25,12 @@ pub(crate) const FILTERS: &[(&str, DataFilter)] = &[
     ("nthhost", nthhost),
     ("ipsubnet", ipsubnet),
     ("ipmath", |v, c| {
-        let by = c.required_data(0, "amount")?;
-        let by = int(&by)
-            .ok_or_else(|| template_error(format!("ipmath requires an integer, not {by}")))?;
+        let amount = c.required_data(0, "amount")?;
+        let amount = int(&amount)
+            .ok_or_else(|| template_error(format!("ipmath requires an integer, not {amount}")))?;
         let sum = require_address(v)?
-            .offset_by(by.into())
-            .ok_or_else(|| template_error(format!("{v} plus {by} is not a valid address")))?;
+            .offset_by(amount.into())
+            .ok_or_else(|| template_error(format!("{v} plus {amount} is not a valid address")))?;
         Ok(Value::from(sum.host()))
     }),
     ("next_nth_usable", |v, c| Ok(nth_usable(v, c, 1)?.map_or(Value::Null, Value::from))),

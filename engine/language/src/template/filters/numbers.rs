@@ -1,9 +1,9 @@
 //! Filters on numbers and booleans.
 
 use super::containers::select::attribute;
-use crate::template::scope::guess::is_guess;
+use crate::template::scope::guess::is_speculative;
 use crate::template::values::call_arguments::{Call, DataFilter, float};
-use crate::template::values::convert::argument;
+use crate::template::values::convert::to_plain_data;
 use crate::template::values::errors::template_error;
 use crate::template::values::frame::Frame;
 use crate::template::values::{integers, sequences, taint};
@@ -124,7 +124,7 @@ fn to_bool(value: &Value, _: &Call) -> Result<Value, Error> {
 
 /// Warns that a word such as `y` is treated as false, which the author may not expect.
 fn warn_of_invalid_boolean(word: &str) {
-    let Some(frame) = Frame::running().filter(|_| !is_guess()) else { return };
+    let Some(frame) = Frame::running().filter(|_| !is_speculative()) else { return };
     // A longer word may be a password that is not marked as secret.
     let may_quote =
         !taint::current().secret && word.len() == 1 && word.chars().all(char::is_alphanumeric);
@@ -215,7 +215,7 @@ fn sum(_: &Value, call: &Call) -> Result<Value, Error> {
     }
     for item in sequences::items(&call.value)? {
         let part =
-            argument(&path.map_or_else(|| Ok(item.clone()), |path| attribute(&item, path))?)?;
+            to_plain_data(&path.map_or_else(|| Ok(item.clone()), |path| attribute(&item, path))?)?;
         total = match (&total, &part) {
             (a, b) if let (Some(a), Some(b)) = (integers::from_data(a), integers::from_data(b)) => {
                 integers::to_data(a + b)?

@@ -22,7 +22,7 @@ pub(crate) fn register_globals(environment: &mut Environment<'static>) {
     environment.add_function("range", range);
     environment.add_function("dict", |args: Rest<ValueOrKwargs>| -> Result<JinjaValue, Error> {
         let call = Call::function(args)?;
-        let mut entries = call.positions.first().map(pairs).transpose()?.unwrap_or_default();
+        let mut entries = call.positional.first().map(pairs).transpose()?.unwrap_or_default();
         entries.extend(call.named.into_iter().map(|(k, v)| (JinjaValue::from(k), v)));
         Ok(dict(entries))
     });

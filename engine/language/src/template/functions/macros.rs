@@ -26,7 +26,7 @@ impl Macro {
         let mut names: Vec<String> =
             self.inner.get_attr("arguments")?.try_iter()?.map(|name| name.to_string()).collect();
         names.truncate(names.len().saturating_sub(2));
-        let varargs = list(call.positions.split_off(call.positions.len().min(names.len())));
+        let varargs = list(call.positional.split_off(call.positional.len().min(names.len())));
         let extra =
             call.named.extract_if(.., |(name, _)| name != "caller" && !names.contains(name));
         let kwargs = dict(extra.map(|(name, value)| (JinjaValue::from(name), value)));
@@ -56,12 +56,12 @@ impl Object for Macro {
         {
             *caller = wrap(caller.clone(), false);
         }
-        let Call { mut positions, named, .. } = call;
+        let Call { mut positional, named, .. } = call;
         if !named.is_empty() {
-            positions.push(Kwargs::from_iter(named).into());
+            positional.push(Kwargs::from_iter(named).into());
         }
         printed::begin_capture();
-        self.inner.call(state, &positions).map(printed::end_capture)
+        self.inner.call(state, &positional).map(printed::end_capture)
     }
     fn render(self: &Arc<Self>, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         write!(f, "{}", self.inner)

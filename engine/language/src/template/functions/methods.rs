@@ -55,7 +55,7 @@ pub(crate) fn call(
 
 /// Calls a method that every mapping has, including `vars` and `hostvars`.
 fn mapping_method(mapping: &JinjaValue, method: &str, call: &Call) -> Result<JinjaValue, Error> {
-    let second_or_none = || call.positions.get(1).cloned().unwrap_or_else(|| JinjaValue::from(()));
+    let second_or_none = || call.positional.get(1).cloned().unwrap_or_else(|| JinjaValue::from(()));
     Ok(match method {
         "keys" => list(sequences::items(mapping)?),
         "values" => list(pairs(mapping)?.into_iter().map(|(_, value)| value)),

@@ -4,7 +4,7 @@
 use crate::template::datetime;
 use crate::template::filters::text::printf::percent_format;
 use crate::template::values::containers::{List, list};
-use crate::template::values::convert::{argument, python_type, text_of};
+use crate::template::values::convert::{to_plain_data, python_type, text_of};
 use crate::template::values::errors::template_error;
 use crate::template::values::integers::{self, is_number};
 use crate::template::values::undefined::Gap;
@@ -44,7 +44,7 @@ fn numeric_operands(left: &JinjaValue, right: &JinjaValue) -> Result<Option<Numb
 fn check_operands(left: &JinjaValue, right: &JinjaValue) -> Result<(), Error> {
     for value in [left, right] {
         if matches!(value.kind(), ValueKind::Undefined | ValueKind::Invalid | ValueKind::Plain) {
-            argument(value)?;
+            to_plain_data(value)?;
         }
     }
     Ok(())
@@ -292,7 +292,7 @@ pub(crate) fn negate(value: JinjaValue) -> Result<JinjaValue, Error> {
         None if is_number(&value) => Ok(JinjaValue::from(-float_of(&value)?)),
         None if value.downcast_object_ref::<Gap>().is_some() => Ok(value),
         None => {
-            argument(&value)?;
+            to_plain_data(&value)?;
             Err(template_error(format!("bad operand type for unary -: '{}'", python_type(&value))))
         }
     }

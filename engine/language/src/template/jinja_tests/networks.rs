@@ -48,21 +48,22 @@ fn unmapped(address: &Address) -> Address {
     }
 }
 
-/// Returns true if the tested value is an address without a prefix length that satisfies `holds`.
-fn test_bare_address(call: &Call, holds: fn(&Address) -> bool) -> Result<bool, Error> {
-    Ok(tested_address(call)?.is_some_and(|a| a.is_bare && holds(&a)))
+/// Returns true if the tested value is an address without a prefix length that satisfies
+/// `predicate`.
+fn test_bare_address(call: &Call, predicate: fn(&Address) -> bool) -> Result<bool, Error> {
+    Ok(tested_address(call)?.is_some_and(|a| a.is_bare && predicate(&a)))
 }
 
-/// Returns true if the tested value and the `network` argument both parse and satisfy `holds`, in
-/// that order.
-fn test_against_network(call: &Call, holds: fn(&Address, &Address) -> bool) -> Result<bool, Error> {
+/// Returns true if the tested value and the `network` argument both parse and satisfy `predicate`,
+/// in that order.
+fn test_against_network(call: &Call, predicate: fn(&Address, &Address) -> bool) -> Result<bool, Error> {
     let other = Address::parse_strict(&call.required_data(0, "network")?.to_string());
-    Ok(matches!((tested_address(call)?, other), (Some(a), Some(b)) if holds(&a, &b)))
+    Ok(matches!((tested_address(call)?, other), (Some(a), Some(b)) if predicate(&a, &b)))
 }
 
 /// Counts the entries of the `networks` argument that contain the tested address, and returns
-/// whether `enough` accepts that count.
-fn test_network_count(call: &Call, enough: fn(usize) -> bool) -> Result<bool, Error> {
+/// whether `predicate` accepts that count.
+fn test_network_count(call: &Call, predicate: fn(usize) -> bool) -> Result<bool, Error> {
     let Some(a) = tested_address(call)? else { return Ok(false) };
     let networks = call.required_data(0, "networks")?;
     let parsed = networks
@@ -71,7 +72,7 @@ fn test_network_count(call: &Call, enough: fn(usize) -> bool) -> Result<bool, Er
         .iter()
         .map(Value::to_string)
         .filter_map(|n| Address::parse_strict(&n));
-    Ok(enough(parsed.filter(|n| n.contains_network(&a)).count()))
+    Ok(predicate(parsed.filter(|n| n.contains_network(&a)).count()))
 }
 
 /// Returns true if the set bits are contiguous and start at the least significant bit.

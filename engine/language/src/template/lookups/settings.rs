@@ -3,7 +3,7 @@
 
 use super::Request;
 use crate::configuration::{self, Origin};
-use crate::template::values::convert::argument;
+use crate::template::values::convert::to_plain_data;
 use crate::template::values::errors::template_error;
 use minijinja::Error;
 use protocol::arguments::FromValue;
@@ -55,7 +55,7 @@ impl<'a> Settings<'a> {
             let value = match origin {
                 Origin::Argument(name) => self.request.option(name)?,
                 Origin::Variable(name) => {
-                    self.request.frame.lookup(name).map(|value| argument(&value)).transpose()?
+                    self.request.frame.lookup(name).map(|value| to_plain_data(&value)).transpose()?
                 }
                 other => other.configured().map(Value::from),
             };

@@ -21,11 +21,11 @@ pub(crate) const LOOKUPS: &[(&str, Lookup)] = &[
     ("vars", vars),
     ("varnames", varnames),
     ("env", |r| {
-        let other = || Ok::<_, Error>(r.option("default")?.unwrap_or_else(|| Value::str("")));
+        let default_value = || Ok::<_, Error>(r.option("default")?.unwrap_or_else(|| Value::str("")));
         r.texts()
             .map(|name| {
                 environment::record_read(&name).map_err(|error| from_diagnostic(*error))?;
-                std::env::var(name).map_or_else(|_| other(), |found| Ok(Value::from(found)))
+                std::env::var(name).map_or_else(|_| default_value(), |found| Ok(Value::from(found)))
             })
             .collect()
     }),
@@ -131,11 +131,11 @@ fn run_shell_command(request: &Request<'_>, command: &str) -> Result<String, Err
     let output = run_with_watchdog(&mut shell, command)
         .map_err(|e| template_error(format!("cannot run `{command}`: {e}")))?;
     if !output.status.success() {
-        let words = String::from_utf8_lossy(&output.stderr);
+        let stderr = String::from_utf8_lossy(&output.stderr);
         return Err(template_error(format!(
             "lookup_plugin.pipe({command}) returned {}: {}",
             output.status.code().map_or_else(|| output.status.to_string(), |c| c.to_string()),
-            words.trim_end()
+            stderr.trim_end()
         )));
     }
     Ok(byte_text::lossless(&output.stdout))

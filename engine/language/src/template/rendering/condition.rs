@@ -102,7 +102,7 @@ fn evaluate_string(text: &str, node: &Node, frame: &Arc<Frame>) -> Result<Condit
         Value::Str(produced) if lone(text).is_some() => {
             match !is_template(produced)
                 && reads_variables(text, node.place())
-                && frame.is_written(produced)
+                && frame.is_user_written(produced)
             {
                 true => {
                     condition(&Node::new(node.place().clone(), Data::Str(produced.clone())), frame)

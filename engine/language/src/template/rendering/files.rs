@@ -40,7 +40,7 @@ pub(super) fn with_template_dir<T>(folder: Option<&Path>, render: impl FnOnce() 
 /// Finds the file that `include`, `import` or `extends` names, and returns its path and its text
 /// with the line endings of `syntax`.
 pub(crate) fn find(name: &str, parent: &str, syntax: &Syntax) -> Option<(PathBuf, String)> {
-    if crate::template::scope::guess::is_guess() {
+    if crate::template::scope::guess::is_speculative() {
         return None;
     }
     // Ansible searches beside the task's own template, however deep the include is nested.

@@ -8,7 +8,7 @@ use crate::plugins::{self, Kind, Plugin, Question};
 use crate::source::Place;
 use crate::template::scope::{cache, guess};
 use crate::template::values::call_arguments::Call;
-use crate::template::values::convert::{argument, to_jinja};
+use crate::template::values::convert::{to_plain_data, to_jinja};
 use crate::template::values::errors::{diagnose, from_diagnostic, plugin_error, template_error};
 use crate::template::values::frame::{self, Frame};
 use crate::template::values::taint;
@@ -164,8 +164,8 @@ pub(crate) fn call(kind: Kind, name: &str, call: &Call) -> Result<JinjaValue, Er
             .err()
             .unwrap_or_else(|| Error::from(JinjaErrorKind::UndefinedError)));
     }
-    let mut args = vec![argument(&call.value)?];
-    args.extend(call.all()?);
+    let mut args = vec![to_plain_data(&call.value)?];
+    args.extend(call.positional_data()?);
     run(&plugin, name, &args, call).map(to_jinja)
 }
 
@@ -178,7 +178,7 @@ pub(crate) fn run(
 ) -> Result<Value, Error> {
     // A plugin can read anything and return a different result each time.
     cache::mark_uncacheable();
-    if guess::is_guess() {
+    if guess::is_speculative() {
         return Err(template_error("its task has not started"));
     }
     if crate::confinement::is_active() {
@@ -187,7 +187,7 @@ pub(crate) fn run(
     let kwargs = call
         .named
         .iter()
-        .map(|(name, value)| Ok((name.clone(), argument(value)?)))
+        .map(|(name, value)| Ok((name.clone(), to_plain_data(value)?)))
         .collect::<Result<Vec<_>, Error>>()?;
     taint::require_known(&format!("the {} `{name}`", plugin.kind.word()))?;
     let frame = Frame::running();
@@ -213,7 +213,7 @@ pub(crate) fn handle_plugin_request(
 ) -> Result<Option<Value>, Error> {
     match request {
         Question::Variable(path) => {
-            variable_at(&path, frame)?.map(|found| argument(&found)).transpose()
+            variable_at(&path, frame)?.map(|found| to_plain_data(&found)).transpose()
         }
         Question::Names(path) if path.is_empty() => {
             Ok(Some(Value::list(frame.names().into_iter().map(Value::from))))
@@ -221,7 +221,7 @@ pub(crate) fn handle_plugin_request(
         Question::Names(path) => match variable_at(&path, frame)? {
             Some(found) => found
                 .try_iter()?
-                .map(|name| argument(&name))
+                .map(|name| to_plain_data(&name))
                 .collect::<Result<Vec<_>, _>>()
                 .map(|names| Some(Value::list(names))),
             None => Ok(None),
@@ -246,7 +246,7 @@ pub(crate) fn handle_plugin_request(
             let rendered = match options.as_slice() {
                 [] => evaluate::evaluate(&text, &place, &frame)
                     .map_err(|diagnostic| from_diagnostic(*diagnostic))
-                    .and_then(|v| argument(&v)),
+                    .and_then(|v| to_plain_data(&v)),
                 options => files::render_file(&text, options, &place, &frame)
                     .map_err(|diagnostic| from_diagnostic(*diagnostic)),
             };
@@ -295,5 +295,5 @@ fn call_through_template(
     let place = Place::nowhere("a plugin's call");
     evaluate::evaluate(&text, &place, &frame.with(names))
         .map_err(|diagnostic| from_diagnostic(*diagnostic))
-        .and_then(|value| argument(&value))
+        .and_then(|value| to_plain_data(&value))
 }

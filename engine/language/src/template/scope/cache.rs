@@ -189,7 +189,7 @@ impl<S: Hash + Eq, T: RenderResult> RenderCache<S, T> {
         // function.
         let cached = read(&self.0)
             .get(&template)
-            .map(|cached| cached.of(scope).ok_or_else(|| cached.is_bypassed()));
+            .map(|cached| cached.find_matching(scope).ok_or_else(|| cached.is_bypassed()));
         match cached {
             Some(Ok(result)) => return Ok(result),
             Some(Err(true)) => return render(),
@@ -237,7 +237,7 @@ impl<S: Hash + Eq, T: RenderResult> RenderCache<S, T> {
 
 impl<T: RenderResult> Results<T> {
     /// Returns the cached result whose dependencies match `scope`, and counts the hit or miss.
-    fn of(&self, scope: &Arc<dyn Scope>) -> Option<T> {
+    fn find_matching(&self, scope: &Arc<dyn Scope>) -> Option<T> {
         // Look up each variable only once, however many results it is compared with.
         let mut seen = Vec::new();
         let found =

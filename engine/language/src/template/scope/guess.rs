@@ -5,7 +5,7 @@ use super::cache;
 use std::cell::Cell;
 
 thread_local! {
-    static IS_GUESSING: Cell<bool> = const { Cell::new(false) };
+    static IS_SPECULATIVE: Cell<bool> = const { Cell::new(false) };
 }
 
 /// Restores the previous state, even if the render panics.
@@ -13,22 +13,22 @@ struct Restore(bool);
 
 impl Drop for Restore {
     fn drop(&mut self) {
-        IS_GUESSING.set(self.0);
+        IS_SPECULATIVE.set(self.0);
     }
 }
 
 /// Runs `render` speculatively: templates fail if they need anything but variables.
 pub fn guessing<T>(render: impl FnOnce() -> T) -> T {
-    let _restore = Restore(IS_GUESSING.replace(true));
+    let _restore = Restore(IS_SPECULATIVE.replace(true));
     render()
 }
 
 /// Returns true within [`guessing`]. In that case it also prevents caching, because the task's real
 /// render may differ.
-pub(crate) fn is_guess() -> bool {
-    let is_guess = IS_GUESSING.get();
-    if is_guess {
+pub(crate) fn is_speculative() -> bool {
+    let is_speculative = IS_SPECULATIVE.get();
+    if is_speculative {
         cache::mark_uncacheable();
     }
-    is_guess
+    is_speculative
 }

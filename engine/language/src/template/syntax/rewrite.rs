@@ -81,8 +81,8 @@ pub(crate) enum Printing {
     Gaps,
 }
 
-/// Rewrites a template's source so that MiniJinja evaluates it as Jinja would. `with_context` is false for
-/// a template imported without context.
+/// Rewrites a template's source so that MiniJinja evaluates it as Jinja would. `with_context` is
+/// false for a template imported without context.
 ///
 /// # Errors
 /// The template has a syntax error.
@@ -222,7 +222,7 @@ impl Rewriter<'_> {
     }
 
     /// Returns the indices of the first and last token of the tag that contains an offset.
-    fn tag(&self, at: usize) -> Option<(usize, usize)> {
+    fn enclosing_tag(&self, at: usize) -> Option<(usize, usize)> {
         let before = &self.tokens[..self.tokens.partition_point(|(_, start, _)| *start <= at)];
         let first = before.iter().rposition(|(token, ..)| matches!(token, Token::BlockStart))?;
         let last =

@@ -1,6 +1,6 @@
 //! The positional and keyword arguments of filters, tests and functions.
 
-use super::convert::{argument, text_of};
+use super::convert::{to_plain_data, text_of};
 use super::errors::template_error;
 use super::undefined::{ChainableUndefined, MissingElse};
 use super::unicode;
@@ -15,7 +15,7 @@ pub(crate) struct Call {
     /// The input before the `|` or `is`. Undefined for functions.
     pub(crate) value: JinjaValue,
     /// The positional arguments.
-    pub(crate) positions: Vec<JinjaValue>,
+    pub(crate) positional: Vec<JinjaValue>,
     /// The keyword arguments.
     pub(crate) named: Vec<(String, JinjaValue)>,
 }
@@ -27,7 +27,7 @@ impl Call {
         for arg in args.0 {
             let arg = arg.into_value();
             if !arg.is_kwargs() {
-                call.positions.push(arg);
+                call.positional.push(arg);
                 continue;
             }
             let named = Kwargs::try_from(arg)?;
@@ -48,7 +48,7 @@ impl Call {
     pub(crate) fn check_arity(&self, count: usize, names: &[&str]) -> Result<(), Error> {
         match self.named.iter().find(|(name, _)| !names.contains(&name.as_str())) {
             Some((name, _)) => Err(template_error(format!("unexpected keyword argument '{name}'"))),
-            None if self.positions.len() > count => Err(ErrorKind::TooManyArguments.into()),
+            None if self.positional.len() > count => Err(ErrorKind::TooManyArguments.into()),
             None => Ok(()),
         }
     }
@@ -79,15 +79,15 @@ impl Call {
     /// ones.
     pub(crate) fn filter(args: Rest<ValueOrKwargs>) -> Result<Call, Error> {
         let mut call = Call::function(args)?;
-        if !call.positions.is_empty() {
-            call.value = call.positions.remove(0);
+        if !call.positional.is_empty() {
+            call.value = call.positional.remove(0);
         }
         Ok(call)
     }
 
     /// Splits the arguments as `filter` does, but takes the result of an inline `if` without `else`
     /// as an empty string.
-    pub(crate) fn filter_defined(args: Rest<ValueOrKwargs>) -> Result<Call, Error> {
+    pub(crate) fn filter_with_empty_else(args: Rest<ValueOrKwargs>) -> Result<Call, Error> {
         let mut call = Call::filter(args)?;
         if is_missing_else(&call.value) {
             call.value = JinjaValue::from("");
@@ -99,7 +99,7 @@ impl Call {
     /// arguments, omitting the first `skip` positional ones.
     pub(crate) fn apply_to(&self, value: JinjaValue, skip: usize) -> Vec<JinjaValue> {
         let mut args = vec![value];
-        args.extend(self.positions.iter().skip(skip).cloned());
+        args.extend(self.positional.iter().skip(skip).cloned());
         if !self.named.is_empty() {
             args.push(
                 Kwargs::from_iter(self.named.iter().map(|(k, v)| (k.clone(), v.clone()))).into(),
@@ -112,7 +112,7 @@ impl Call {
     pub(crate) fn with_input(&self, value: JinjaValue, skip: usize) -> Call {
         Call {
             value,
-            positions: self.positions.iter().skip(skip).cloned().collect(),
+            positional: self.positional.iter().skip(skip).cloned().collect(),
             named: self.named.clone(),
         }
     }
@@ -124,7 +124,7 @@ impl Call {
 
     /// Returns an argument, by position or name.
     pub(crate) fn arg(&self, position: usize, name: &str) -> Option<&JinjaValue> {
-        self.positions.get(position).or_else(|| self.by_name(name))
+        self.positional.get(position).or_else(|| self.by_name(name))
     }
 
     /// Returns a keyword argument.
@@ -134,7 +134,7 @@ impl Call {
 
     /// Returns an argument as data.
     pub(crate) fn data(&self, position: usize, name: &str) -> Result<Option<Value>, Error> {
-        self.arg(position, name).map(argument).transpose()
+        self.arg(position, name).map(to_plain_data).transpose()
     }
 
     /// Returns a required argument as data.
@@ -147,7 +147,7 @@ impl Call {
     pub(crate) fn text(&self, position: usize, name: &str) -> Result<Option<String>, Error> {
         match self.arg(position, name) {
             Some(v) if !v.is_none() => {
-                argument(v)?;
+                to_plain_data(v)?;
                 text_of(v).map(Some)
             }
             _ => Ok(None),
@@ -175,8 +175,8 @@ impl Call {
     }
 
     /// Returns every positional argument as data.
-    pub(crate) fn all(&self) -> Result<Vec<Value>, Error> {
-        self.positions.iter().map(argument).collect()
+    pub(crate) fn positional_data(&self) -> Result<Vec<Value>, Error> {
+        self.positional.iter().map(to_plain_data).collect()
     }
 }
 

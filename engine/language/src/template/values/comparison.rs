@@ -1,7 +1,7 @@
 //! Python's equality, ordering and sorting.
 
 use super::call_arguments::{is_missing_else, is_undefined};
-use super::convert::{argument, python_type};
+use super::convert::{to_plain_data, python_type};
 use super::errors::template_error;
 use super::undefined::Gap;
 use super::{integers, sequences};
@@ -13,7 +13,7 @@ use std::cmp::Ordering;
 /// Fails for a value that is undefined or carries an error.
 fn require_defined(value: &JinjaValue) -> Result<(), Error> {
     if value.kind() == ValueKind::Invalid || is_undefined(value) && !is_missing_else(value) {
-        argument(value)?;
+        to_plain_data(value)?;
     }
     Ok(())
 }

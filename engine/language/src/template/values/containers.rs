@@ -133,9 +133,9 @@ impl Object for List {
             }
             "extend" => {
                 let (v,): (JinjaValue,) = from_args(args)?;
-                let more = sequences::items(&v)?;
-                limits::check_item_count(lock(&self.0).len() + more.len())?;
-                self.edit(|l| l.extend(more.into_iter().map(LazyValue::Ready)));
+                let new_items = sequences::items(&v)?;
+                limits::check_item_count(lock(&self.0).len() + new_items.len())?;
+                self.edit(|l| l.extend(new_items.into_iter().map(LazyValue::Ready)));
                 none
             }
             "insert" => {
@@ -245,7 +245,7 @@ impl Dict {
         Some(resolved.value())
     }
     /// Returns the error of an entry whose own template turned out to be undefined.
-    pub(super) fn undefined(&self, key: &JinjaValue) -> Option<Arc<Diagnostic>> {
+    pub(super) fn undefined_cause(&self, key: &JinjaValue) -> Option<Arc<Diagnostic>> {
         let key = self.stored_key(key);
         match lock(&self.entries).get(&key)? {
             LazyValue::Undefined(cause) => Some(cause.clone()),
@@ -254,14 +254,14 @@ impl Dict {
     }
     fn update(&self, args: &[JinjaValue]) -> Result<(), Error> {
         let (other, named): (Option<JinjaValue>, Kwargs) = from_args(args)?;
-        let mut more: Vec<(JinjaValue, JinjaValue)> = match other {
+        let mut new_items: Vec<(JinjaValue, JinjaValue)> = match other {
             Some(other) => pairs(&other)?,
             None => Vec::new(),
         };
         for key in named.args() {
-            more.push((JinjaValue::from(key), named.get(key)?));
+            new_items.push((JinjaValue::from(key), named.get(key)?));
         }
-        more.into_iter().for_each(|(key, value)| self.insert(key, value));
+        new_items.into_iter().for_each(|(key, value)| self.insert(key, value));
         Ok(())
     }
 }
@@ -302,10 +302,10 @@ pub(crate) fn pairs(value: &JinjaValue) -> Result<Vec<(JinjaValue, JinjaValue)>,
 impl Object for Dict {
     fn get_value(self: &Arc<Self>, key: &JinjaValue) -> Option<JinjaValue> {
         let found = self.item(key);
-        let cause = found.as_ref().and_then(|_| self.undefined(key));
+        let cause = found.as_ref().and_then(|_| self.undefined_cause(key));
         if found.is_none() || cause.is_some() {
-            let known = NameSource::Names(self.keys().iter().map(ToString::to_string).collect());
-            let owner = Owner { name: self.name.clone(), has: "attribute", known };
+            let entry_names = NameSource::Names(self.keys().iter().map(ToString::to_string).collect());
+            let owner = Owner { name: self.name.clone(), entry_noun: "attribute", entry_names };
             record_missing_entry(&key.to_string(), owner, cause.map(|c| c.as_ref().clone()));
             return None;
         }
@@ -336,17 +336,17 @@ impl Object for Dict {
                 none
             }
             "get" => {
-                let (key, other): (JinjaValue, Option<JinjaValue>) = from_args(args)?;
-                self.item(&key).or(other).unwrap_or(none)
+                let (key, fallback): (JinjaValue, Option<JinjaValue>) = from_args(args)?;
+                self.item(&key).or(fallback).unwrap_or(none)
             }
             "setdefault" => {
-                let (key, other): (JinjaValue, Option<JinjaValue>) = from_args(args)?;
+                let (key, fallback): (JinjaValue, Option<JinjaValue>) = from_args(args)?;
                 if let Some(found) = self.item(&key) {
                     return Ok(found);
                 }
-                let other = other.unwrap_or(none);
-                self.insert(key, other.clone());
-                other
+                let fallback = fallback.unwrap_or(none);
+                self.insert(key, fallback.clone());
+                fallback
             }
             "__setitem__" => {
                 let (key, value): (JinjaValue, JinjaValue) = from_args(args)?;

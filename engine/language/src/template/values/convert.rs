@@ -29,7 +29,7 @@ pub(crate) fn to_jinja(value: Value) -> JinjaValue {
         Value::Float(f) => JinjaValue::from(f),
         Value::Str(_) if let Some(temporal) = datetime::from_data(&value) => temporal,
         Value::Str(s) => JinjaValue::from(s),
-        Value::Unknown(what) => taint::unknown_value(&what),
+        Value::Unknown(label) => taint::unknown_value(&label),
         v @ (Value::List(_) | Value::Map(_) | Value::Secret(_)) => {
             LazyValue::Data(v).resolve(None).value()
         }
@@ -133,7 +133,7 @@ fn container_to_data(value: &JinjaValue) -> Result<Value, Error> {
         return Ok(Value::Map(Arc::new(map)));
     }
     if let Some(chain) = value.downcast_object_ref::<ChainableUndefined>() {
-        return Err(chain.used());
+        return Err(chain.undefined_error());
     }
     if is_missing_else(value) {
         return Ok(Value::str(""));
@@ -161,7 +161,7 @@ fn container_to_data(value: &JinjaValue) -> Result<Value, Error> {
 
 /// Converts a value to data, dropping undefined entries from containers.
 pub(crate) fn to_data_skipping_undefined(value: &JinjaValue) -> Result<Value, Error> {
-    let kept = |slot: LazyValue| match slot.resolve(None) {
+    let convert_if_defined = |slot: LazyValue| match slot.resolve(None) {
         LazyValue::Undefined(_) => None,
         // An undefined entry in a container that the template builds: `{{ [{'files': missing}] }}`.
         LazyValue::Ready(inner) if is_undefined(&inner) => None,
@@ -172,14 +172,14 @@ pub(crate) fn to_data_skipping_undefined(value: &JinjaValue) -> Result<Value, Er
         return list
             .slots()
             .into_iter()
-            .filter_map(kept)
+            .filter_map(convert_if_defined)
             .collect::<Result<Vec<_>, _>>()
             .map(Value::list);
     }
     if value.is_tuple() {
         return value
             .try_iter()?
-            .filter_map(|item| kept(LazyValue::Ready(item)))
+            .filter_map(|item| convert_if_defined(LazyValue::Ready(item)))
             .collect::<Result<Vec<_>, _>>()
             .map(Value::list);
     }
@@ -187,7 +187,7 @@ pub(crate) fn to_data_skipping_undefined(value: &JinjaValue) -> Result<Value, Er
         let pairs = dict
             .slots()
             .into_iter()
-            .filter_map(|(k, slot)| kept(slot).map(|v| Ok((data(&k)?, v?))));
+            .filter_map(|(k, slot)| convert_if_defined(slot).map(|v| Ok((data(&k)?, v?))));
         return pairs.collect::<Result<Map, Error>>().map(Value::from);
     }
     data(value)
@@ -195,10 +195,10 @@ pub(crate) fn to_data_skipping_undefined(value: &JinjaValue) -> Result<Value, Er
 
 /// Converts a value to data for a filter, which needs all of it. An unknown part aborts the filter,
 /// and a secret part makes the result secret.
-pub(crate) fn argument(value: &JinjaValue) -> Result<Value, Error> {
+pub(crate) fn to_plain_data(value: &JinjaValue) -> Result<Value, Error> {
     let value = data(value)?;
-    if let Some(what) = value.first_unknown() {
-        return Err(taint::unknown(what));
+    if let Some(label) = value.first_unknown() {
+        return Err(taint::unknown(label));
     }
     if value.has_secret() {
         taint::record_secret(&LazyValue::Data(value.clone()));
@@ -244,8 +244,8 @@ fn write_bytes(bytes: &[u8], out: &mut String) {
     out.push_str(&unicode::escape_unless(&python_quoted(&latin1), |c| c.is_ascii()));
 }
 
-/// Writes a value as Python would. Tuples are written as lists unless `tuples` is true.
-fn write(value: &JinjaValue, tuples: bool, out: &mut String) -> Result<(), Error> {
+/// Writes a value as Python would. Tuples are written as lists unless `keep_tuples` is true.
+fn write(value: &JinjaValue, keep_tuples: bool, out: &mut String) -> Result<(), Error> {
     limits::check_text_length(out.len())?;
     match value.kind() {
         ValueKind::Undefined => return Err(undefined()),
@@ -265,18 +265,18 @@ fn write(value: &JinjaValue, tuples: bool, out: &mut String) -> Result<(), Error
         {
             out.push_str(&temporal.repr())
         }
-        ValueKind::Map => with_container_limit(|| write_map(value, tuples, out))?,
-        _ if (value.is_tuple() && tuples) || group::is_group(value) => {
-            with_container_limit(|| write_items(value, tuples, out, '('))?;
+        ValueKind::Map => with_container_limit(|| write_map(value, keep_tuples, out))?,
+        _ if (value.is_tuple() && keep_tuples) || group::is_group(value) => {
+            with_container_limit(|| write_items(value, keep_tuples, out, '('))?;
             out.push_str(if value.len() == Some(1) { ",)" } else { ")" });
         }
         ValueKind::Iterable if is_missing_else(value) => {}
         ValueKind::Seq | ValueKind::Iterable => {
-            with_container_limit(|| write_items(value, tuples, out, '['))?;
+            with_container_limit(|| write_items(value, keep_tuples, out, '['))?;
             out.push(']');
         }
         _ => match value.downcast_object_ref::<ChainableUndefined>() {
-            Some(chain) => return Err(chain.used()),
+            Some(chain) => return Err(chain.undefined_error()),
             None => out.push_str(&value.to_string()),
         },
     }
@@ -285,7 +285,7 @@ fn write(value: &JinjaValue, tuples: bool, out: &mut String) -> Result<(), Error
 
 fn write_items(
     value: &JinjaValue,
-    tuples: bool,
+    keep_tuples: bool,
     out: &mut String,
     open: char,
 ) -> Result<(), Error> {
@@ -295,12 +295,12 @@ fn write_items(
         if i > 0 {
             out.push_str(", ");
         }
-        write(&item?, tuples, out)?;
+        write(&item?, keep_tuples, out)?;
     }
     Ok(())
 }
 
-fn write_map(value: &JinjaValue, tuples: bool, out: &mut String) -> Result<(), Error> {
+fn write_map(value: &JinjaValue, keep_tuples: bool, out: &mut String) -> Result<(), Error> {
     out.push('{');
     for (i, (key, item)) in
         containers::pairs(value)?.into_iter().filter(|(_, item)| !is_omitted(item)).enumerate()
@@ -308,9 +308,9 @@ fn write_map(value: &JinjaValue, tuples: bool, out: &mut String) -> Result<(), E
         if i > 0 {
             out.push_str(", ");
         }
-        write(&key, tuples, out)?;
+        write(&key, keep_tuples, out)?;
         out.push_str(": ");
-        write(&item, tuples, out)?;
+        write(&item, keep_tuples, out)?;
     }
     out.push('}');
     Ok(())

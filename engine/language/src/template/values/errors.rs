@@ -84,9 +84,9 @@ pub(crate) struct Owner {
     /// The container's name in messages.
     pub(crate) name: Option<Arc<str>>,
     /// The noun for its entries: attribute, variable or host.
-    pub(crate) has: &'static str,
+    pub(crate) entry_noun: &'static str,
     /// The names that it contains.
-    pub(crate) known: NameSource,
+    pub(crate) entry_names: NameSource,
 }
 
 thread_local! {
@@ -302,7 +302,7 @@ fn undefined_diagnostic(error: &Error, frame: &Frame) -> Diagnostic {
                 let error =
                     Diagnostic::new(Kind::Undefined, format!("`{owner}` has no attribute `{key}`"));
                 match type_of(owner, frame) {
-                    Some(kind) => error.with_ansible_message(no_attribute_diagnostic(&kind, key)),
+                    Some(kind) => error.with_ansible_message(no_attribute_message(&kind, key)),
                     None => error,
                 }
             }
@@ -324,24 +324,24 @@ fn undefined_diagnostic(error: &Error, frame: &Frame) -> Diagnostic {
                 .with_ansible_message(format!("'{}' is undefined", miss.key))
                 .nearest(&miss.key, candidates)
         }
-        Some(Owner { name, has, known: candidates }) => {
+        Some(Owner { name, entry_noun, entry_names: candidates }) => {
             let names = candidates.names();
             let name = name.map(|o| o.to_string()).or_else(|| owner_part(expression));
             let owner = name.map_or_else(|| "the dictionary".into(), |name| format!("`{name}`"));
             let candidates = names.iter().map(String::as_str).filter(|n| *n != miss.key);
-            let ansible_message = match has {
+            let ansible_message = match entry_noun {
                 "host" => format!("hostvars['{}']", miss.key),
-                "variable" => no_attribute_diagnostic("HostVarsVars", &miss.key),
-                _ => no_attribute_diagnostic("dict", &miss.key),
+                "variable" => no_attribute_message("HostVarsVars", &miss.key),
+                _ => no_attribute_message("dict", &miss.key),
             };
-            Diagnostic::new(Kind::Undefined, format!("{owner} has no {has} `{}`", miss.key))
+            Diagnostic::new(Kind::Undefined, format!("{owner} has no {entry_noun} `{}`", miss.key))
                 .with_ansible_message(ansible_message)
                 .nearest(&miss.key, candidates)
         }
     }
 }
 
-fn no_attribute_diagnostic(kind: &str, key: &str) -> String {
+fn no_attribute_message(kind: &str, key: &str) -> String {
     match key.parse::<i64>() {
         Ok(index) => format!("object of type '{kind}' has no attribute {index}"),
         Err(_) => format!("object of type '{kind}' has no attribute '{key}'"),
@@ -350,7 +350,7 @@ fn no_attribute_diagnostic(kind: &str, key: &str) -> String {
 
 /// Returns the Python type of an expression's value, if it has a value.
 fn type_of(expression: &str, frame: &Frame) -> Option<String> {
-    let frame = frame.shared()?;
+    let frame = frame.with_empty_cache()?;
     let template = format!("{{{{ ({expression}) | type_debug }}}}");
     let found =
         taint::run_isolated(|| frame.engine().evaluate(&template, &Place::nowhere("type"), &frame))

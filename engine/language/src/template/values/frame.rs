@@ -101,8 +101,8 @@ impl Frame {
                 name,
                 Owner {
                     name: Some(label.clone()),
-                    has: "variable",
-                    known: NameSource::Scope(self.scope.clone()),
+                    entry_noun: "variable",
+                    entry_names: NameSource::Scope(self.scope.clone()),
                 },
                 None,
             ),
@@ -130,12 +130,12 @@ impl Frame {
     }
 
     /// Returns a new frame over the same scope, with an empty cache; never `None`.
-    pub(crate) fn shared(&self) -> Option<Arc<Frame>> {
+    pub(crate) fn with_empty_cache(&self) -> Option<Arc<Frame>> {
         Some(Frame::new(self.scope.clone(), self.engine.clone()))
     }
 
     /// Returns true if the user wrote this text.
-    pub(crate) fn is_written(&self, text: &str) -> bool {
+    pub(crate) fn is_user_written(&self, text: &str) -> bool {
         cache::mark_uncacheable();
         self.scope.is_written(text)
     }
@@ -148,7 +148,7 @@ impl Frame {
 
     /// Returns true if everything before the rendered task has finished. Also prevents caching of
     /// the current render.
-    pub(crate) fn is_over(&self) -> bool {
+    pub(crate) fn earlier_tasks_finished(&self) -> bool {
         cache::mark_uncacheable();
         self.scope.is_over()
     }
@@ -357,8 +357,8 @@ impl Object for Frames {
                 name,
                 Owner {
                     name: Some(Arc::from("hostvars")),
-                    has: "host",
-                    known: NameSource::Scopes(self.scopes.clone()),
+                    entry_noun: "host",
+                    entry_names: NameSource::Scopes(self.scopes.clone()),
                 },
                 None,
             );
@@ -442,7 +442,7 @@ pub(crate) fn use_volatile(description: &str) {
 /// or changed too early. Also prevents caching of the current render.
 pub(crate) fn require_task_started(frame: Option<&Frame>) -> std::result::Result<(), Error> {
     cache::mark_uncacheable();
-    if frame.is_none_or(Frame::is_over) {
+    if frame.is_none_or(Frame::earlier_tasks_finished) {
         Ok(())
     } else {
         Err(template_error("earlier tasks have not finished"))

@@ -70,7 +70,7 @@ fn locate_word(
 
 /// Returns the subject of a failed expression: its last filter, or else its first name.
 fn expression_subject(expression: &str) -> Option<&str> {
-    let names = |text: &'_ str| -> Option<Range<usize>> {
+    let first_name_range = |text: &'_ str| -> Option<Range<usize>> {
         let mut at = 0;
         while let Some(start) =
             text[at..].find(|c: char| c.is_alphabetic() || c == '_').map(|i| i + at)
@@ -86,7 +86,7 @@ fn expression_subject(expression: &str) -> Option<&str> {
         None
     };
     let from = expression.rfind('|').map_or(0, |i| i + 1);
-    names(&expression[from..]).map(|r| &expression[from..][r])
+    first_name_range(&expression[from..]).map(|r| &expression[from..][r])
 }
 
 /// Returns the byte ranges at which `word` occurs as a whole word.

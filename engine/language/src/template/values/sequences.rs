@@ -2,7 +2,7 @@
 
 use super::call_arguments::Call;
 use super::containers::{List, list};
-use super::convert::{argument, python_type};
+use super::convert::{to_plain_data, python_type};
 use super::errors::template_error;
 use super::keys::Keys;
 use super::{comparison, integers};
@@ -30,14 +30,14 @@ pub(crate) fn items(value: &JinjaValue) -> Result<Vec<JinjaValue>, Error> {
     if matches!(value.kind(), ValueKind::Invalid | ValueKind::Bool | ValueKind::Number) {
         // Fails with Python's message, or with the error that the value carries. `try_iter` would
         // give its own.
-        super::convert::list_of(&argument(value)?)?;
+        super::convert::list_of(&to_plain_data(value)?)?;
     }
     if let Some(bytes) = as_bytes(value) {
         return Ok(bytes.iter().map(|byte| JinjaValue::from(*byte)).collect());
     }
     if let Some(list) = value.downcast_object_ref::<List>() {
         let checked = |item: JinjaValue| {
-            if item.kind() == ValueKind::Invalid { argument(&item).map(|_| item) } else { Ok(item) }
+            if item.kind() == ValueKind::Invalid { to_plain_data(&item).map(|_| item) } else { Ok(item) }
         };
         return (0..).map_while(|index| list.item_or_undefined(index)).map(checked).collect();
     }
@@ -68,7 +68,7 @@ pub(crate) fn slice_bound(value: Option<&JinjaValue>) -> Result<Option<i64>, Err
         return Ok(Some(integer));
     }
     let Some(integer) = integers::from_jinja(value) else {
-        argument(value)?;
+        to_plain_data(value)?;
         return Err(template_error(format!(
             "an index must be an integer, not '{}'",
             python_type(value)
@@ -84,7 +84,7 @@ pub(crate) fn resolve_index(index: i64, length: usize) -> usize {
     if index < 0 { length.saturating_sub(distance) } else { distance }
 }
 
-fn select<T: Clone>(items: &[T], start: Option<i64>, stop: Option<i64>, step: i64) -> Vec<T> {
+fn slice_items<T: Clone>(items: &[T], start: Option<i64>, stop: Option<i64>, step: i64) -> Vec<T> {
     let length = items.len();
     let stride = usize::try_from(step.unsigned_abs()).unwrap_or(usize::MAX);
     if step > 0 {
@@ -114,10 +114,10 @@ pub(crate) fn slice(value: &JinjaValue, bounds: &[JinjaValue]) -> Result<JinjaVa
         return Err(template_error("the step of a slice cannot be zero"));
     }
     if let Some(list) = value.downcast_object_ref::<List>() {
-        return Ok(JinjaValue::from_object(List::new(select(&list.slots(), start, stop, step))));
+        return Ok(JinjaValue::from_object(List::new(slice_items(&list.slots(), start, stop, step))));
     }
     if let Some(text) = as_string(value) {
-        return Ok(JinjaValue::from(String::from_iter(select(
+        return Ok(JinjaValue::from(String::from_iter(slice_items(
             &Vec::from_iter(text.chars()),
             start,
             stop,
@@ -125,16 +125,16 @@ pub(crate) fn slice(value: &JinjaValue, bounds: &[JinjaValue]) -> Result<JinjaVa
         ))));
     }
     if let Some(bytes) = as_bytes(value) {
-        return Ok(JinjaValue::from_bytes(select(bytes, start, stop, step)));
+        return Ok(JinjaValue::from_bytes(slice_items(bytes, start, stop, step)));
     }
     if !matches!(value.kind(), ValueKind::Seq | ValueKind::Iterable | ValueKind::None) {
-        argument(value)?;
+        to_plain_data(value)?;
         return Err(template_error(format!(
             "a value of type '{}' cannot be sliced",
             python_type(value)
         )));
     }
-    let selected = select(&items(value)?, start, stop, step);
+    let selected = slice_items(&items(value)?, start, stop, step);
     Ok(if python_type(value) == "tuple" { tuple(selected) } else { list(selected) })
 }
 
@@ -143,8 +143,8 @@ pub(crate) fn index(items: &[JinjaValue], call: &Call) -> Result<JinjaValue, Err
     call.check_arity(3, &[])?;
     let wanted = call.required(0, "value")?;
     let position = |index: i64| resolve_index(index, items.len()).min(items.len());
-    let start = slice_bound(call.positions.get(1))?.map_or(0, position);
-    let end = slice_bound(call.positions.get(2))?.map_or(items.len(), position);
+    let start = slice_bound(call.positional.get(1))?.map_or(0, position);
+    let end = slice_bound(call.positional.get(2))?.map_or(items.len(), position);
     let found = comparison::position(items.get(start..end).unwrap_or_default(), wanted)?;
     found
         .map(|found| JinjaValue::from(start + found))

@@ -28,13 +28,13 @@ impl ChainableUndefined {
 
     /// Converts any kind of undefined value back to plain undefined. Other values are unchanged.
     pub(crate) fn end(value: JinjaValue) -> JinjaValue {
-        let value = ChainableUndefined::plain(value);
+        let value = ChainableUndefined::unchain(value);
         if is_undefined(&value) { JinjaValue::UNDEFINED } else { value }
     }
 
     /// Converts an undefined chain to plain undefined, and leaves other values unchanged. The next
     /// error reports the name that was originally missing.
-    pub(crate) fn plain(value: JinjaValue) -> JinjaValue {
+    pub(crate) fn unchain(value: JinjaValue) -> JinjaValue {
         let Some(chain) = value.downcast_object_ref::<ChainableUndefined>() else { return value };
         chain.0.iter().cloned().for_each(errors::record_miss);
         JinjaValue::UNDEFINED
@@ -42,7 +42,7 @@ impl ChainableUndefined {
 
     /// Returns the undefined error for using this value, and records the name that was missing for
     /// its message.
-    pub(crate) fn used(&self) -> Error {
+    pub(crate) fn undefined_error(&self) -> Error {
         self.0.iter().cloned().for_each(errors::record_miss);
         Error::from(ErrorKind::UndefinedError)
     }
@@ -159,7 +159,7 @@ impl Object for UnknownValue {
 /// Returns the first `Gap` placeholder among a call's value and arguments, if there is one.
 pub(crate) fn first_gap(call: &Call) -> Option<JinjaValue> {
     let all = std::iter::once(&call.value)
-        .chain(&call.positions)
+        .chain(&call.positional)
         .chain(call.named.iter().map(|(_, value)| value));
     all.into_iter().find(|value| value.downcast_object_ref::<Gap>().is_some()).cloned()
 }

@@ -4,7 +4,7 @@ use super::select::{case_folded, dict_to_tuples};
 use crate::template::values::call_arguments::{Call, DataFilter, ValueFilter};
 use crate::template::values::comparison;
 use crate::template::values::containers::{list, pairs};
-use crate::template::values::convert::{argument, list_of};
+use crate::template::values::convert::{to_plain_data, list_of};
 use crate::template::values::errors::template_error;
 use minijinja::value::Tuple;
 use minijinja::{Error, Value as JinjaValue};
@@ -59,7 +59,7 @@ fn dictsort(call: &Call) -> Result<JinjaValue, Error> {
 
 fn combine(value: &Value, call: &Call) -> Result<Value, Error> {
     let recursive = call.by_name("recursive").is_some_and(JinjaValue::is_true);
-    let list_merge = match call.by_name("list_merge").map(argument).transpose()? {
+    let list_merge = match call.by_name("list_merge").map(to_plain_data).transpose()? {
         Some(v) => v.to_string(),
         None => "replace".into(),
     };
@@ -73,7 +73,7 @@ fn combine(value: &Value, call: &Call) -> Result<Value, Error> {
     {
         return Err(template_error(format!("`{list_merge}` is not a valid list merge mode")));
     }
-    let terms = std::iter::once(value.clone()).chain(call.all()?);
+    let terms = std::iter::once(value.clone()).chain(call.positional_data()?);
     let flattened = terms.flat_map(|term| match term {
         Value::List(nested) => nested.to_vec(),
         single => vec![single],

@@ -291,7 +291,7 @@ fn combine_lists(
         }
         other => vec![list_of(other)?],
     };
-    for operand in call.all()? {
+    for operand in call.positional_data()? {
         lists.push(list_of(&operand)?);
     }
     let mut lists = lists.into_iter();

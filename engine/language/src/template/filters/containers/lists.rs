@@ -5,7 +5,7 @@ use crate::diagnostic::{Diagnostic, Kind};
 use crate::template::scope::omit::is_omitted;
 use crate::template::values::call_arguments::{Call, ValueFilter, int};
 use crate::template::values::containers::list;
-use crate::template::values::convert::{argument, list_of, python_type, text_of, to_jinja};
+use crate::template::values::convert::{to_plain_data, list_of, python_type, text_of, to_jinja};
 use crate::template::values::errors::{record_missing_variable, template_error};
 use crate::template::values::sequences::{self, items, tuple};
 use crate::template::values::{comparison, limits};
@@ -14,13 +14,13 @@ use minijinja::{Error, Value as JinjaValue};
 use protocol::value::Value;
 
 pub(crate) const VALUE_FILTERS: &[(&str, ValueFilter)] = &[
-    ("finalize", |_, c| argument(&c.value).map(to_jinja)),
+    ("finalize", |_, c| to_plain_data(&c.value).map(to_jinja)),
     ("type_debug", |_, c| {
-        argument(&c.value)?;
+        to_plain_data(&c.value)?;
         Ok(JinjaValue::from(python_type(&c.value)))
     }),
     ("string", |_, c| {
-        argument(&c.value)?;
+        to_plain_data(&c.value)?;
         text_of(&c.value).map(JinjaValue::from)
     }),
     ("flatten", |_, c| flatten(c)),
@@ -68,7 +68,7 @@ fn length(call: &Call) -> Result<JinjaValue, Error> {
         Some(length) => Ok(JinjaValue::from(length)),
         None => Err(template_error(format!(
             "a value of type {} has no length",
-            argument(&call.value)?.type_name()
+            to_plain_data(&call.value)?.type_name()
         ))),
     }
 }
@@ -92,7 +92,7 @@ fn flatten(call: &Call) -> Result<JinjaValue, Error> {
         limits::check_item_count(out.len())
     }
     // Reject values that are undefined, unknown, too large or not iterable.
-    list_of(&argument(&call.value)?)?;
+    list_of(&to_plain_data(&call.value)?)?;
     let mut out = Vec::new();
     flatten_into(
         &call.value,
@@ -115,7 +115,7 @@ fn subelements(call: &Call) -> Result<JinjaValue, Error> {
         _ => return Err(template_error("subelements must be a list or a string")),
     };
     let pairs =
-        subelements::subelements(&argument(&call.value)?, &path, call.flag(1, "skip_missing")?)?;
+        subelements::subelements(&to_plain_data(&call.value)?, &path, call.flag(1, "skip_missing")?)?;
     Ok(rows_to_tuples(pairs.into_iter().map(|pair| Vec::from(pair.map(to_jinja))).collect()))
 }
 
@@ -256,7 +256,7 @@ fn slice(call: &Call) -> Result<JinjaValue, Error> {
 
 fn zip(call: &Call, longest: bool) -> Result<JinjaValue, Error> {
     let mut lists = vec![items(&call.value)?];
-    for other in &call.positions {
+    for other in &call.positional {
         lists.push(items(other)?);
     }
     let lengths = lists.iter().map(Vec::len);
@@ -269,11 +269,11 @@ fn zip(call: &Call, longest: bool) -> Result<JinjaValue, Error> {
 
 fn product(call: &Call) -> Result<JinjaValue, Error> {
     let mut lists = vec![items(&call.value)?];
-    for other in &call.positions {
+    for other in &call.positional {
         lists.push(items(other)?);
     }
     let repeat =
-        call.by_name("repeat").map(argument).transpose()?.as_ref().and_then(int).unwrap_or(1);
+        call.by_name("repeat").map(to_plain_data).transpose()?.as_ref().and_then(int).unwrap_or(1);
     let repeat = usize::try_from(repeat).unwrap_or(0);
     limits::check_item_count(repeat.saturating_mul(lists.len()))?;
     let factors: Vec<_> = (0..repeat).flat_map(|_| lists.clone()).collect();

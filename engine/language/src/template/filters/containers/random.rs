@@ -162,7 +162,7 @@ fn random(call: &Call) -> Result<JinjaValue, Error> {
         integers::from_jinja(&call.value).or_else(|| call.value.as_i64().map(BigInt::from))
     {
         let start =
-            match call.positions.first().or(call.by_name("start")).and_then(integers::from_jinja) {
+            match call.positional.first().or(call.by_name("start")).and_then(integers::from_jinja) {
                 Some(start) => start,
                 None => call.int(0, "start")?.unwrap_or(0).into(),
             };

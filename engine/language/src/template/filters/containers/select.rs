@@ -7,7 +7,7 @@ use crate::template::rendering::plugins;
 use crate::template::values::call_arguments::{Call, ValueFilter, is_undefined};
 use crate::template::values::comparison;
 use crate::template::values::containers::{Dict, list, pairs};
-use crate::template::values::convert::argument;
+use crate::template::values::convert::to_plain_data;
 use crate::template::values::errors::{
     from_diagnostic, last_missing_name, record_missing_variable, template_error,
 };
@@ -68,7 +68,7 @@ fn missing_mandatory_error() -> Error {
 }
 
 fn ternary(_: &mut State<'_, '_>, call: &Call) -> Result<JinjaValue, Error> {
-    argument(&call.value)?;
+    to_plain_data(&call.value)?;
     if call.value.is_none()
         && let Some(none) = call.arg(2, "none_val")
         && !none.is_none()
@@ -157,7 +157,7 @@ fn attribute_or(
     match path.as_str() {
         Some(path) => path.split('.').map(JinjaValue::from).try_fold(item.clone(), step),
         None if path.is_none() => Ok(item.clone()),
-        None => step(item.clone(), argument(path).map(|_| path.clone())?),
+        None => step(item.clone(), to_plain_data(path).map(|_| path.clone())?),
     }
 }
 
@@ -179,7 +179,7 @@ fn map(state: &mut State<'_, '_>, call: &Call) -> Result<JinjaValue, Error> {
             .collect::<Result<Vec<_>, _>>()
             .map(list);
     }
-    let Some(name) = call.positions.first().and_then(JinjaValue::as_str) else {
+    let Some(name) = call.positional.first().and_then(JinjaValue::as_str) else {
         return Err(template_error("map needs the name of a filter, or `attribute`"));
     };
     let native = plugins::native_names(Kind::Filter);
@@ -216,7 +216,7 @@ fn select_items(
         ),
         false => None,
     };
-    let test = call.positions.get(skip);
+    let test = call.positional.get(skip);
     let native = plugins::native_names(Kind::Test);
     let mut selected = Vec::new();
     for item in items_or_empty(&call.value)? {

@@ -3,7 +3,7 @@
 use super::select::{attribute, case_folded};
 use crate::template::values::call_arguments::{Call, ValueFilter};
 use crate::template::values::containers::{is_hashable, list};
-use crate::template::values::convert::argument;
+use crate::template::values::convert::to_plain_data;
 use crate::template::values::errors::template_error;
 use crate::template::values::sequences;
 use indexmap::IndexMap;
@@ -23,7 +23,7 @@ type Set = IndexMap<Value, JinjaValue>;
 
 fn items(value: &JinjaValue) -> Result<Vec<JinjaValue>, Error> {
     if value.is_undefined() || value.is_none() {
-        argument(value)?;
+        to_plain_data(value)?;
         return Err(template_error("'NoneType' object is not iterable"));
     }
     sequences::items(value)
@@ -44,8 +44,8 @@ fn distinct(
 /// each of the two lists contains the item.
 fn set_operation(call: &Call, keep: fn(bool, bool) -> bool) -> Result<JinjaValue, Error> {
     let (first, second) = (
-        distinct(items(&call.value)?, argument)?,
-        distinct(items(call.required(0, "b")?)?, argument)?,
+        distinct(items(&call.value)?, to_plain_data)?,
+        distinct(items(call.required(0, "b")?)?, to_plain_data)?,
     );
     let from_first = first.iter().filter(|(key, _)| keep(true, second.contains_key(*key)));
     let from_second =
@@ -65,7 +65,7 @@ fn unique(call: &Call) -> Result<JinjaValue, Error> {
     }
     let case_sensitive = must_be_exact || call.flag(0, "case_sensitive")?;
     let key = |item: &JinjaValue| {
-        argument(&case_folded(
+        to_plain_data(&case_folded(
             path.map_or_else(|| Ok(item.clone()), |path| attribute(item, path))?,
             case_sensitive,
         ))

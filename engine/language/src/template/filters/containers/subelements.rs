@@ -39,27 +39,27 @@ fn sublist<'v, 'p>(
     path: &'p [Value],
     skip_missing: bool,
 ) -> Result<Result<&'v [Value], &'p Value>, Error> {
-    let mut at = item;
+    let mut current = item;
     for key in path {
-        let Some(map) = at.as_map() else {
+        let Some(map) = current.as_map() else {
             if skip_missing {
                 return Ok(Err(key));
             }
             return Err(template_error(format!(
-                "the key {key} should point to a dictionary, got '{at}'"
+                "the key {key} should point to a dictionary, got '{current}'"
             )));
         };
         match map.get(key) {
-            Some(found) => at = found.reveal(),
+            Some(found) => current = found.reveal(),
             None => return Ok(Err(key)),
         }
     }
-    if matches!(at, Value::Unknown(_)) {
+    if matches!(current, Value::Unknown(_)) {
         // In a plan, a single unknown entry represents the whole list.
-        return Ok(Ok(std::slice::from_ref(at)));
+        return Ok(Ok(std::slice::from_ref(current)));
     }
     let key = path.last().map(ToString::to_string).unwrap_or_default();
-    at.as_list()
+    current.as_list()
         .map(Ok)
-        .ok_or_else(|| template_error(format!("the key {key} should point to a list, got '{at}'")))
+        .ok_or_else(|| template_error(format!("the key {key} should point to a list, got '{current}'")))
 }

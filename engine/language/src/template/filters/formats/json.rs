@@ -79,9 +79,9 @@ fn indent_unit(
     }
 }
 
-/// Returns a boolean keyword argument, or `other` if it is absent.
-pub(super) fn flag(call: &Call, name: &str, other: bool) -> Result<bool, Error> {
-    Ok(call.flag_or_none(usize::MAX, name)?.unwrap_or(other))
+/// Returns a boolean keyword argument, or `default` if it is absent.
+pub(super) fn flag(call: &Call, name: &str, default: bool) -> Result<bool, Error> {
+    Ok(call.flag_or_none(usize::MAX, name)?.unwrap_or(default))
 }
 
 fn separators(call: &Call) -> Result<Option<(String, String)>, Error> {
@@ -168,12 +168,12 @@ impl JsonStyle {
         }
     }
 
-    /// Writes the entries of an array or object between the brackets `marks`, with separators and
-    /// indentation.
+    /// Writes the entries of an array or object between `brackets`, with separators
+    /// and indentation.
     fn write_entries<'a>(
         &self,
         entries: impl Iterator<Item = (Option<String>, &'a Value)>,
-        marks: (char, char),
+        brackets: (char, char),
         depth: usize,
         out: &mut String,
     ) {
@@ -189,7 +189,7 @@ impl JsonStyle {
                 out.push_str(&indent.repeat(depth));
             }
         };
-        out.push(marks.0);
+        out.push(brackets.0);
         let mut empty = true;
         for (key, value) in entries {
             if !empty {
@@ -206,7 +206,7 @@ impl JsonStyle {
         if !empty {
             line(depth, out);
         }
-        out.push(marks.1);
+        out.push(brackets.1);
     }
 
     fn quote(&self, text: &str, out: &mut String) {

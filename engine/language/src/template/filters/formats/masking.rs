@@ -1,6 +1,6 @@
 //! The filters `register_secret` and `mask_secrets` of ansible-core 2.22.
 
-use crate::template::scope::guess::is_guess;
+use crate::template::scope::guess::is_speculative;
 use crate::template::values::call_arguments::{Call, DataFilter};
 use crate::template::values::errors::template_error;
 use crate::template::values::frame::{self, Frame};
@@ -32,7 +32,7 @@ fn register_secret(value: &Value, call: &Call) -> Result<Value, Error> {
     match call.text(usize::MAX, "validation_action")?.as_deref() {
         Some("ignore") => Ok(value.clone()),
         Some("warn") => {
-            if !is_guess() {
+            if !is_speculative() {
                 running_frame()?.engine().warn(problem.to_owned());
             }
             Ok(value.clone())

@@ -4,7 +4,7 @@
 use crate::source::Place;
 use crate::template::scope::omit::without_omitted;
 use crate::template::values::call_arguments::{Call, DataFilter};
-use crate::template::values::convert::{argument, data};
+use crate::template::values::convert::{to_plain_data, data};
 use crate::template::values::errors::template_error;
 use crate::template::values::frame::{Frame, use_volatile};
 use crate::template::values::taint;
@@ -36,7 +36,7 @@ pub(crate) fn with_vault_behaviour(
         )));
     }
     if behaviour == "decrypt" {
-        return argument(value).map(without_omitted);
+        return to_plain_data(value).map(without_omitted);
     }
     let value = without_omitted(data(value)?);
     match value.first_unknown() {
@@ -47,7 +47,7 @@ pub(crate) fn with_vault_behaviour(
 
 /// Returns true if a string contains a decrypted secret. Strings built by the template are not
 /// marked secret themselves.
-fn repeats_secret(value: &Value) -> bool {
+fn contains_decrypted_secret(value: &Value) -> bool {
     const MIN_SECRET_BYTES: usize = 4;
     let contains_secret = |text: &str| {
         let found_secrets =
@@ -83,7 +83,7 @@ fn apply_vault_behaviour(value: &Value, behaviour: &str, secret: bool) -> Result
         }
         // Nulls and booleans reveal nothing worth redacting.
         Value::Null | Value::Bool(_) => Ok(value.clone()),
-        _ if !secret && !repeats_secret(value) => Ok(value.clone()),
+        _ if !secret && !contains_decrypted_secret(value) => Ok(value.clone()),
         _ if behaviour == "redact" => Ok("<redacted>".into()),
         _ if behaviour == "fail" => Err(template_error("Attempted to dump a vaulted value")),
         _ => {
@@ -152,9 +152,9 @@ fn unvault_filter(value: &Value, call: &Call) -> Result<Value, Error> {
     Ok(Value::Str(plaintext))
 }
 
-/// Returns the password and vault ID of a `vault` or `unvault` call. `positions` are those of the
-/// argument `vault_id` and its older name, `vaultid`.
-fn password_and_vault_id(call: &Call, positions: [usize; 2]) -> Result<Secret, Error> {
+/// Returns the password and vault ID of a `vault` or `unvault` call. `vault_id_positions` are those
+/// of the argument `vault_id` and its older name, `vaultid`.
+fn password_and_vault_id(call: &Call, vault_id_positions: [usize; 2]) -> Result<Secret, Error> {
     let password = match call.required_data(0, "secret")? {
         Value::Str(password) => {
             Frame::running().inspect(|frame| frame.engine().vault().remember(password.clone()));
@@ -167,7 +167,7 @@ fn password_and_vault_id(call: &Call, positions: [usize; 2]) -> Result<Secret, E
             )));
         }
     };
-    let id = call.text(positions[0], "vault_id")?.or(call.text(positions[1], "vaultid")?);
+    let id = call.text(vault_id_positions[0], "vault_id")?.or(call.text(vault_id_positions[1], "vaultid")?);
     let id = id.unwrap_or_else(|| DEFAULT_FILTER_VAULT_ID.into());
     Ok(Secret { id: if id.is_empty() { DEFAULT_ID.into() } else { id }, password })
 }

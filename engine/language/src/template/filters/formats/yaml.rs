@@ -95,7 +95,7 @@ fn general_yaml_text(call: &Call, flow_style: Option<bool>) -> Result<JinjaValue
     if flag(call, REDACT, false)? {
         named.insert(0, ("vault_behavior".to_owned(), JinjaValue::from("redact")));
     }
-    yaml_text(&Call { value: call.value.clone(), positions: Vec::new(), named }, 2, flow_style)
+    yaml_text(&Call { value: call.value.clone(), positional: Vec::new(), named }, 2, flow_style)
 }
 
 fn version(call: &Call) -> Result<Option<VersionDirective>, Error> {

@@ -108,7 +108,7 @@ impl Charset {
 
     /// Decodes the first character of a non-empty slice. Returns the character, if valid, and its
     /// length in bytes.
-    fn first(&self, bytes: &[u8]) -> (Option<char>, usize) {
+    fn decode_first(&self, bytes: &[u8]) -> (Option<char>, usize) {
         match self {
             Charset::Utf8 { .. } => {
                 let Some(chunk) = bytes[..bytes.len().min(4)].utf8_chunks().next() else {
@@ -219,7 +219,7 @@ pub(crate) fn decode(mut bytes: &[u8], name: &str, on_error: OnError) -> Result<
     }
     let mut out = String::new();
     while !bytes.is_empty() {
-        let (character, length) = charset.first(bytes);
+        let (character, length) = charset.decode_first(bytes);
         let (consumed, rest) = bytes.split_at(length.min(bytes.len()));
         match (character, on_error) {
             (Some(c), _) => out.push(c),

@@ -121,8 +121,8 @@ fn to_uuid(value: &Value, call: &Call) -> Result<Value, Error> {
 }
 
 fn urlencode(value: &Value, _: &Call) -> Result<Value, Error> {
-    let plus = |v: &Value| percent::encode_form(&byte_text::restored(&v.to_string()));
-    let pair = |k: &Value, v: &Value| format!("{}={}", plus(k), plus(v));
+    let form_encode = |v: &Value| percent::encode_form(&byte_text::restored(&v.to_string()));
+    let pair = |k: &Value, v: &Value| format!("{}={}", form_encode(k), form_encode(v));
     Ok(Value::from(match value {
         Value::Map(m) => m.iter().map(|(k, v)| pair(k, v)).collect::<Vec<_>>().join("&"),
         Value::List(l) => {

@@ -1,6 +1,6 @@
 //! Python's format specifications, such as `>8.2f`. The `%` operator is built on them too.
 
-use crate::template::values::convert::{argument, python_type, repr, text_of};
+use crate::template::values::convert::{to_plain_data, python_type, repr, text_of};
 use crate::template::values::errors::template_error;
 use crate::template::values::{integers, limits, unicode};
 use minijinja::{Error, Value as JinjaValue};
@@ -125,7 +125,7 @@ impl Spec {
 
     pub(crate) fn number(&self, value: &JinjaValue) -> Result<String, Error> {
         if !integers::is_number(value) {
-            argument(value)?;
+            to_plain_data(value)?;
             return Err(self.unsupported_code_error(python_type(value)));
         }
         match integers::from_jinja(value) {

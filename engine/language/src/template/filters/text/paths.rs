@@ -3,7 +3,7 @@
 use super::{patterns, windows_paths};
 use crate::environment;
 use crate::template::values::call_arguments::{Call, DataFilter, ValueFilter};
-use crate::template::values::convert::{argument, list_of};
+use crate::template::values::convert::{to_plain_data, list_of};
 use crate::template::values::errors::{from_diagnostic, template_error};
 use crate::template::values::{frame, sequences};
 use minijinja::{Error, Value as JinjaValue};
@@ -64,9 +64,9 @@ pub(crate) const VALUE_FILTERS: &[(&str, ValueFilter)] = &[
 ];
 
 /// Splits the input path into a tuple of two strings.
-fn split_path(call: &Call, halves: fn(&str) -> (&str, &str)) -> Result<JinjaValue, Error> {
-    let path = argument(&call.value)?.to_string();
-    Ok(sequences::tuple(<[&str; 2]>::from(halves(&path)).map(JinjaValue::from)))
+fn split_path(call: &Call, split: fn(&str) -> (&str, &str)) -> Result<JinjaValue, Error> {
+    let path = to_plain_data(&call.value)?.to_string();
+    Ok(sequences::tuple(<[&str; 2]>::from(split(&path)).map(JinjaValue::from)))
 }
 
 fn split_extension(path: &str) -> (&str, &str) {

@@ -1,7 +1,7 @@
 //! Regular expression filters, using Python's syntax.
 
 use crate::template::values::call_arguments::{Call, DataFilter, ValueFilter};
-use crate::template::values::convert::argument;
+use crate::template::values::convert::to_plain_data;
 use crate::template::values::errors::template_error;
 use crate::template::values::{containers, limits};
 use fancy_regex::Regex;
@@ -56,7 +56,7 @@ pub(crate) fn regex_test(call: &Call, default: &str) -> Result<bool, Error> {
     };
     let regex =
         compile(&call.text(0, "pattern")?.unwrap_or_default(), flags).map_err(template_error)?;
-    regex.is_match(&argument(&call.value)?.to_string()).map_err(template_error)
+    regex.is_match(&to_plain_data(&call.value)?.to_string()).map_err(template_error)
 }
 
 /// Converts a glob pattern to a regular expression.
@@ -141,7 +141,7 @@ fn regex_search(value: &Value, call: &Call) -> Result<Value, Error> {
         return Ok(Value::Null);
     };
     let mut groups = Vec::new();
-    for arg in call.all()?.iter().skip(1).map(ToString::to_string) {
+    for arg in call.positional_data()?.iter().skip(1).map(ToString::to_string) {
         let name = arg
             .strip_prefix("\\g<")
             .and_then(|a| a.strip_suffix('>'))
@@ -163,7 +163,7 @@ fn regex_search(value: &Value, call: &Call) -> Result<Value, Error> {
 
 /// Returns each match: its text, its only group, or a tuple of its groups.
 fn regex_findall(call: &Call) -> Result<JinjaValue, Error> {
-    let text = argument(&call.value)?.to_string();
+    let text = to_plain_data(&call.value)?.to_string();
     let regex = compile_argument(call, 0, "regex", 2, 1)?;
     let mut out = Vec::new();
     for found in regex.matches(&text) {

@@ -1,7 +1,7 @@
 //! Formats text as Python does with `%`.
 
 use super::format_spec::{self, Spec, take, take_size};
-use crate::template::values::convert::{argument, python_type};
+use crate::template::values::convert::{to_plain_data, python_type};
 use crate::template::values::errors::template_error;
 use crate::template::values::{integers, limits, sequences};
 use minijinja::value::ValueKind;
@@ -109,7 +109,7 @@ fn format_field(rest: &mut &str, arguments: &mut Arguments<'_>) -> Result<String
         }
         _ if integers::is_number(&value) => number_spec.number(&value),
         _ => {
-            argument(&value)?;
+            to_plain_data(&value)?;
             Err(template_error(format!(
                 "%{kind} format: a number is required, not {}",
                 python_type(&value)

@@ -23,9 +23,9 @@ pub(crate) const FILTERS: &[(&str, DataFilter)] = &[
     ("replace", replace),
     ("split", |v, c| {
         let text = v.to_string();
-        let most = c.limit(1, "maxsplit")?;
+        let max_splits = c.limit(1, "maxsplit")?;
         Ok(Value::list(
-            split(&text, c.text(0, "sep")?.as_deref(), most, false)?.into_iter().map(Value::str),
+            split(&text, c.text(0, "sep")?.as_deref(), max_splits, false)?.into_iter().map(Value::str),
         ))
     }),
     ("lines", |v, _| Ok(Value::list(v.to_string().lines().map(Value::str)))),
@@ -189,14 +189,14 @@ fn comment(value: &Value, call: &Call) -> Result<Value, Error> {
             )));
         }
     };
-    let named = |name: &str, other: &str| -> Result<String, Error> {
-        Ok(call.text(usize::MAX, name)?.unwrap_or_else(|| other.to_owned()))
+    let option_or = |name: &str, fallback: &str| -> Result<String, Error> {
+        Ok(call.text(usize::MAX, name)?.unwrap_or_else(|| fallback.to_owned()))
     };
-    let newline = named("newline", "\n")?;
-    let decoration = named("decoration", default)?;
-    let (beginning, end) = (named("beginning", beginning)?, named("end", end)?);
-    let prefix = named("prefix", decoration.trim_end())?;
-    let postfix = named("postfix", decoration.trim_end())?;
+    let newline = option_or("newline", "\n")?;
+    let decoration = option_or("decoration", default)?;
+    let (beginning, end) = (option_or("beginning", beginning)?, option_or("end", end)?);
+    let prefix = option_or("prefix", decoration.trim_end())?;
+    let postfix = option_or("postfix", decoration.trim_end())?;
     let prefixes = call.int(usize::MAX, "prefix_count")?.unwrap_or(1);
     let postfixes = call.int(usize::MAX, "postfix_count")?.unwrap_or(1);
     let repeated =
@@ -241,8 +241,8 @@ pub(crate) fn shell_quote(text: &str) -> String {
 fn format(value: &Value, call: &Call) -> Result<Value, Error> {
     let args: Vec<_> = match call.named.is_empty() {
         true => {
-            call.all()?;
-            call.positions.clone()
+            call.positional_data()?;
+            call.positional.clone()
         }
         false => vec![containers::dict(
             call.named.iter().map(|(k, v)| (minijinja::Value::from(k.as_str()), v.clone())),

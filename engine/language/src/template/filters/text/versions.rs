@@ -2,7 +2,7 @@
 
 use super::patterns::compile_pattern;
 use crate::template::values::call_arguments::Call;
-use crate::template::values::convert::argument;
+use crate::template::values::convert::to_plain_data;
 use crate::template::values::errors::template_error;
 use crate::template::values::{integers, unicode};
 use minijinja::Error;
@@ -173,7 +173,7 @@ fn validate(kind: &str, text: &str) -> Result<(), Error> {
 /// Implements `version(other, operator, strict, version_type)`.
 pub(crate) fn version(call: &Call) -> Result<bool, Error> {
     let (a, b) =
-        (argument(&call.value)?.to_string(), call.required_data(0, "version")?.to_string());
+        (to_plain_data(&call.value)?.to_string(), call.required_data(0, "version")?.to_string());
     let operator = call.text(1, "operator")?.unwrap_or_else(|| "eq".into());
     let kind = match (call.data(2, "strict")?, call.text(3, "version_type")?) {
         (Some(strict), None) if strict.truthy() => Some("strict".to_owned()),

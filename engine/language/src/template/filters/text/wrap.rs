@@ -76,12 +76,12 @@ fn chunk_end(line: &[char], start: usize, break_on_hyphens: bool) -> usize {
 }
 
 /// Returns how much of a word that is longer than a line is put into the remaining room.
-fn long_word_cut(word: &[char], room: usize, options: &Options) -> usize {
-    let hyphen = word[..room]
+fn long_word_cut(word: &[char], columns_left: usize, options: &Options) -> usize {
+    let hyphen = word[..columns_left]
         .iter()
         .rposition(|c| *c == '-')
         .filter(|at| options.break_on_hyphens && word[..*at].iter().any(|c| *c != '-'));
-    hyphen.map_or(room, |at| at + 1)
+    hyphen.map_or(columns_left, |at| at + 1)
 }
 
 fn wrap(line: &[char], options: &Options) -> Vec<String> {
@@ -97,14 +97,14 @@ fn wrap(line: &[char], options: &Options) -> Vec<String> {
         if !lines.is_empty() && chunks.front().is_some_and(is_whitespace) {
             chunks.pop_front();
         }
-        let (mut current, mut room) = (Vec::new(), options.width);
-        while let Some(chunk) = chunks.front().filter(|chunk| chunk.len() <= room) {
-            room -= chunk.len();
+        let (mut current, mut columns_left) = (Vec::new(), options.width);
+        while let Some(chunk) = chunks.front().filter(|chunk| chunk.len() <= columns_left) {
+            columns_left -= chunk.len();
             current.extend(chunks.pop_front());
         }
         if let Some(word) = chunks.front_mut().filter(|chunk| chunk.len() > options.width) {
             if options.break_long_words {
-                let (head, tail) = word.split_at(long_word_cut(word, room, options));
+                let (head, tail) = word.split_at(long_word_cut(word, columns_left, options));
                 current.push(head);
                 *word = tail;
             } else if current.is_empty() {

@@ -30,9 +30,9 @@ fn text_to_bytes(text: &str) -> Vec<u8> {
 /// Converts a value, or each item of a list or tuple.
 fn convert(
     value: &JinjaValue,
-    one: fn(&JinjaValue) -> Option<JinjaValue>,
+    convert_scalar: fn(&JinjaValue) -> Option<JinjaValue>,
 ) -> Result<JinjaValue, Error> {
-    let convert_item = |value: JinjaValue| one(&value).unwrap_or(value);
+    let convert_item = |value: JinjaValue| convert_scalar(&value).unwrap_or(value);
     Ok(match python_type(value) {
         "list" => list(sequences::items(value)?.into_iter().map(convert_item)),
         "tuple" => tuple(sequences::items(value)?.into_iter().map(convert_item)),
@@ -58,19 +58,19 @@ pub(super) fn call(bytes: &[u8], method: &str, call: &Call) -> Result<JinjaValue
                 .map(JinjaValue::from)
         }
         _ => {
-            let widened = |value: &JinjaValue| {
+            let to_text_argument = |value: &JinjaValue| {
                 convert(value, |value| Some(bytes_to_text(value.as_bytes()?).into()))
             };
-            let positions = call.positions.iter().map(widened).collect::<Result<_, _>>()?;
+            let positional = call.positional.iter().map(to_text_argument).collect::<Result<_, _>>()?;
             let named = call
                 .named
                 .iter()
-                .map(|(name, value)| Ok((name.clone(), widened(value)?)))
+                .map(|(name, value)| Ok((name.clone(), to_text_argument(value)?)))
                 .collect::<Result<_, Error>>()?;
             let result = strings::call(
                 &bytes_to_text(bytes),
                 method,
-                &Call { positions, named, ..Call::default() },
+                &Call { positional, named, ..Call::default() },
             )?;
             convert(&result, |value| {
                 Some(JinjaValue::from_bytes(text_to_bytes(sequences::as_string(value)?)))

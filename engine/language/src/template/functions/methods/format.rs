@@ -27,7 +27,7 @@ pub(super) fn call(
     let (positional, named) = match method {
         "format_map" => (&[][..], call.required(0, "mapping")?.clone()),
         _ => (
-            &call.positions[..],
+            &call.positional[..],
             dict(
                 call.named
                     .iter()

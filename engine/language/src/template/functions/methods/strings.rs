@@ -4,7 +4,7 @@ use crate::template::filters::text::{charset, strings};
 use crate::template::scope::omit::is_omitted;
 use crate::template::values::call_arguments::Call;
 use crate::template::values::containers::{dict, list, pairs};
-use crate::template::values::convert::{argument, python_type, text_of};
+use crate::template::values::convert::{to_plain_data, python_type, text_of};
 use crate::template::values::errors::template_error;
 use crate::template::values::sequences::{self, tuple};
 use crate::template::values::{limits, unicode};
@@ -61,8 +61,8 @@ pub(super) fn call(text: &str, method: &str, call: &Call) -> Result<JinjaValue, 
         "expandtabs" => expand_tabs(text, call.size(0, "tabsize")?.unwrap_or(8))?.into(),
         "find" | "rfind" | "index" | "rindex" => find(text, method, call)?,
         "count" => {
-            let wanted = call.required_text(0, "sub")?;
-            searched_part(text, call)?.map_or(0, |(_, part)| part.matches(&wanted).count()).into()
+            let substring = call.required_text(0, "sub")?;
+            searched_part(text, call)?.map_or(0, |(_, part)| part.matches(&substring).count()).into()
         }
         "startswith" | "endswith" => has_affix(text, method, call)?.into(),
         "removeprefix" => {
@@ -166,13 +166,13 @@ fn expand_tabs(text: &str, width: usize) -> Result<String, Error> {
 /// Returns the part between the `start` and `end` arguments with the index at which it starts, or
 /// `None` if it would start after its end.
 fn searched_part<'t>(text: &'t str, call: &Call) -> Result<Option<(usize, &'t str)>, Error> {
-    if call.positions.len() < 2 {
+    if call.positional.len() < 2 {
         return Ok(Some((0, text)));
     }
     let length = text.chars().count();
-    let start = sequences::slice_bound(call.positions.get(1))?
+    let start = sequences::slice_bound(call.positional.get(1))?
         .map_or(0, |index| sequences::resolve_index(index, length));
-    let end = sequences::slice_bound(call.positions.get(2))?
+    let end = sequences::slice_bound(call.positional.get(2))?
         .map_or(length, |index| sequences::resolve_index(index, length).min(length));
     let offset =
         |index: usize| text.char_indices().nth(index).map_or(text.len(), |(offset, _)| offset);
@@ -180,30 +180,30 @@ fn searched_part<'t>(text: &'t str, call: &Call) -> Result<Option<(usize, &'t st
 }
 
 fn find(text: &str, method: &str, call: &Call) -> Result<JinjaValue, Error> {
-    let wanted = call.required_text(0, "sub")?;
+    let substring = call.required_text(0, "sub")?;
     let found = searched_part(text, call)?.and_then(|(start, part)| {
         let offset =
-            if method.starts_with('r') { part.rfind(&wanted) } else { part.find(&wanted) }?;
+            if method.starts_with('r') { part.rfind(&substring) } else { part.find(&substring) }?;
         Some(start + part[..offset].chars().count())
     });
     match found {
         Some(index) => Ok(index.into()),
         None if method.ends_with("find") => Ok((-1).into()),
-        None => Err(template_error(format!("{wanted:?} does not occur in the text"))),
+        None => Err(template_error(format!("{substring:?} does not occur in the text"))),
     }
 }
 
 fn has_affix(text: &str, method: &str, call: &Call) -> Result<bool, Error> {
-    let given = call.required(0, "prefix")?;
-    let affixes = if matches!(python_type(given), "tuple" | "list") {
-        sequences::items(given)?
+    let affix_argument = call.required(0, "prefix")?;
+    let affixes = if matches!(python_type(affix_argument), "tuple" | "list") {
+        sequences::items(affix_argument)?
     } else {
-        vec![given.clone()]
+        vec![affix_argument.clone()]
     };
     let part = searched_part(text, call)?;
     for affix in &affixes {
         let Some(affix) = affix.as_str() else {
-            argument(affix)?;
+            to_plain_data(affix)?;
             return Err(template_error(format!(
                 "{method}() takes a string or a tuple of strings, not '{}'",
                 python_type(affix)
@@ -232,7 +232,7 @@ fn partition(text: &str, method: &str, separator: &str) -> JinjaValue {
 
 fn translation_table(call: &Call) -> Result<JinjaValue, Error> {
     let code = |c: char| JinjaValue::from(u32::from(c));
-    if let [mapping] = call.positions.as_slice() {
+    if let [mapping] = call.positional.as_slice() {
         let key = |key: JinjaValue| {
             key.as_str().and_then(|text| text.parse().ok()).map_or(key.clone(), code)
         };

@@ -16,7 +16,7 @@ use protocol::byte_text;
 use protocol::value::{Map, Value};
 use serde_json::{Value as Json, json};
 use services::aws::{Chain, Chosen, Client, endpoint};
-use services::{Failure, Result as Asked};
+use services::{Failure, Result as ServiceResult};
 
 const ACCESS_KEY: &[&str] = &["access_key", "aws_access_key_id", "aws_access_key"];
 const SECRET_KEY: &[&str] = &["secret_key", "aws_secret_access_key", "aws_secret_key"];
@@ -27,7 +27,7 @@ const ENDPOINT_URL: &[&str] = &["endpoint_url", "aws_endpoint_url"];
 
 /// Returns the credentials that the options select. Each part of a key may come from an argument or
 /// from the environment.
-fn chosen_credentials(settings: &Settings<'_>) -> Result<Chosen, Error> {
+fn read_auth_options(settings: &Settings<'_>) -> Result<Chosen, Error> {
     if let Some(profile) = settings.argument(PROFILE)? {
         if settings.argument(ACCESS_KEY)?.is_some() || settings.argument(SECRET_KEY)?.is_some() {
             return Err(template_error("set `profile` or `access_key`, not both"));
@@ -56,7 +56,7 @@ struct AwsService<'a> {
     settings: Settings<'a>,
     /// The service name used to look up endpoint settings.
     name: &'static str,
-    chosen: Chosen,
+    auth_options: Chosen,
     region: String,
     url: Option<String>,
 }
@@ -88,17 +88,17 @@ impl<'a> AwsService<'a> {
             let in_environment = || settings.environment.first(variables).map(str::to_owned);
             Ok::<_, Error>(settings.argument(names)?.or_else(in_environment))
         };
-        let chosen = chosen_credentials(&settings)?;
+        let auth_options = read_auth_options(&settings)?;
         let chain = Chain::new(&settings.environment, "");
         let profile_region =
-            || chain.profiles.get(chain.profile(&chosen), "region").map(str::to_owned);
+            || chain.profiles.get(chain.profile(&auth_options), "region").map(str::to_owned);
         let region = text(REGION, &["AWS_REGION", "AWS_DEFAULT_REGION"])?.or_else(profile_region).ok_or_else(|| {
             let failure = Failure::new("the AWS region is not set").hint("set the option `region`, or AWS_REGION");
             let ansible_message = "plugin requires a region and none was found in configuration, environment variables or module parameters";
             store_error(failure, Some(format!("The lookup {ansible_message}")))
         })?;
         let url = text(ENDPOINT_URL, &["AWS_URL"])?;
-        Ok(AwsService { settings, name, chosen, region, url })
+        Ok(AwsService { settings, name, auth_options, region, url })
     }
 
     /// Calls `send` with an authenticated AWS client, and caches the response for the run under the
@@ -106,11 +106,11 @@ impl<'a> AwsService<'a> {
     fn cached_request(
         &self,
         cache_key: &str,
-        send: impl FnOnce(&Client<'_>) -> Asked<Value>,
+        send: impl FnOnce(&Client<'_>) -> ServiceResult<Value>,
     ) -> Result<StoreResponse, Error> {
         let identity = format!(
             "{} {} {:?} {:?} {:?}",
-            self.name, self.region, self.url, self.chosen.key, self.chosen.profile
+            self.name, self.region, self.url, self.auth_options.key, self.auth_options.profile
         );
         cached_response(self.settings.request, &format!("{identity} {cache_key}"), || {
             let chain = Chain::new(&self.settings.environment, &self.region);
@@ -118,7 +118,7 @@ impl<'a> AwsService<'a> {
                 endpoint(
                     self.name,
                     &self.region,
-                    chain.profile(&self.chosen),
+                    chain.profile(&self.auth_options),
                     &chain.profiles,
                     &self.settings.environment,
                 )
@@ -127,7 +127,7 @@ impl<'a> AwsService<'a> {
                 service: if self.name == "ssm" { "ssm" } else { "secretsmanager" },
                 region: self.region.clone(),
                 endpoint: self.url.clone().unwrap_or_else(default_endpoint),
-                credentials: chain.find(&self.chosen)?,
+                credentials: chain.find(&self.auth_options)?,
                 around: &self.settings.environment,
             };
             send(&client).map(|value| (value, None))
@@ -165,7 +165,8 @@ impl<'a> AwsService<'a> {
     }
 }
 
-/// Returns the option that decides whether a failure is an error, and Ansible's term for the failure.
+/// Returns the option that decides whether a failure is an error, and Ansible's term for the
+/// failure.
 fn error_option_for(failure: &Failure) -> Option<(&'static str, &'static str)> {
     // A pending deletion has no code of its own.
     let is_deleted = |note: &String| note.contains("marked") && note.contains("delet");
@@ -188,7 +189,7 @@ fn fetch_all_pages(
     action: &str,
     mut body: Json,
     field: &str,
-) -> Asked<Vec<Json>> {
+) -> ServiceResult<Vec<Json>> {
     let mut found = Vec::new();
     loop {
         let mut page = client.json(action, &body)?;
@@ -379,7 +380,7 @@ fn secrets_below(store: &AwsService<'_>, path: &str) -> Result<Value, Error> {
 }
 
 /// Calls `GetSecretValue` and returns the secret's string, or its binary value decoded as text.
-fn get_secret_value(client: &Client<'_>, body: &Json) -> Asked<Value> {
+fn get_secret_value(client: &Client<'_>, body: &Json) -> ServiceResult<Value> {
     let response = client.json("secretsmanager.GetSecretValue", body)?;
     if let Some(text) = response.get("SecretString").and_then(Json::as_str) {
         return Ok(Value::str(text));

@@ -24,10 +24,10 @@ const OPTIONS: &[&str] =
 /// set. By default it comes last, because probing for it is slow outside Azure.
 fn logins(settings: &Settings<'_>) -> Result<Vec<Chosen>, Error> {
     let source = settings.text(&[Argument("auth_source"), Env("ANSIBLE_AZURE_AUTH_SOURCE")])?;
-    let mut chosen = Chosen { source, ..Chosen::default() };
+    let mut auth_options = Chosen { source, ..Chosen::default() };
     for (name, _) in FIELDS {
         let names: &[&str] = if name == "tenant" { &["tenant", "tenant_id"] } else { &[name] };
-        chosen.fields.extend(settings.argument(names)?.map(|value| (name, value)));
+        auth_options.fields.extend(settings.argument(names)?.map(|value| (name, value)));
     }
     // These apply whichever source has the credentials.
     for (name, variable) in [
@@ -35,21 +35,21 @@ fn logins(settings: &Settings<'_>) -> Result<Vec<Chosen>, Error> {
         ("subscription_id", "AZURE_SUBSCRIPTION_ID"),
     ] {
         if let Some(value) = settings.environment.get(variable) {
-            chosen.fields.entry(name).or_insert_with(|| value.to_owned());
+            auth_options.fields.entry(name).or_insert_with(|| value.to_owned());
         }
     }
     if settings.flag("use_cli", false)? {
-        chosen.source = Some("cli".into());
+        auth_options.source = Some("cli".into());
     }
-    let mut managed_identity = Chosen { source: Some("msi".into()), ..chosen.clone() };
+    let mut managed_identity = Chosen { source: Some("msi".into()), ..auth_options.clone() };
     if settings.choice(&[Argument("cloud_type")], &["azure", "usgovcloudapi"])? == "usgovcloudapi" {
         managed_identity.fields.insert("cloud_environment", "AzureUSGovernment".into());
     }
-    let is_automatic = chosen.source.as_deref().is_none_or(|source| source == "auto");
+    let is_automatic = auth_options.source.as_deref().is_none_or(|source| source == "auto");
     Ok(match settings.typed::<bool>(&[Argument("use_msi")])? {
-        Some(true) => vec![managed_identity, chosen],
-        None if is_automatic => vec![chosen, managed_identity],
-        _ => vec![chosen],
+        Some(true) => vec![managed_identity, auth_options],
+        None if is_automatic => vec![auth_options, managed_identity],
+        _ => vec![auth_options],
     })
 }
 
@@ -60,8 +60,8 @@ fn connect<'a>(
     environment: &'a Environment,
 ) -> services::Result<Api<'a>> {
     let mut failure: Option<Failure> = None;
-    for chosen in logins {
-        match (Account::find(chosen, environment).and_then(|account| account.vault(url)), failure) {
+    for auth_options in logins {
+        match (Account::find(auth_options, environment).and_then(|account| account.vault(url)), failure) {
             (Ok(api), _) => return Ok(api),
             (Err(first), None) => failure = Some(*first),
             (Err(next), Some(first)) => failure = Some(first.note(next.summary)),
@@ -80,7 +80,7 @@ pub(super) fn secrets(request: &Request<'_>) -> Result<Vec<Value>, Error> {
     let logins = logins(&settings)?;
     let identity: Vec<_> = logins
         .iter()
-        .map(|chosen| (&chosen.source, chosen.fields.iter().collect::<BTreeMap<_, _>>()))
+        .map(|auth_options| (&auth_options.source, auth_options.fields.iter().collect::<BTreeMap<_, _>>()))
         .collect();
     let mut out = Vec::new();
     for term in request.texts() {

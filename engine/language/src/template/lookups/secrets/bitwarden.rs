@@ -2,7 +2,7 @@
 //!
 //! Source: <https://bitwarden.com/help/cli/>.
 
-use super::program::{Program, reports};
+use super::program::{Program, stderr_contains};
 use super::{StoreResponse, store_error};
 use crate::configuration::Origin::Argument;
 use crate::template::lookups::Request;
@@ -34,10 +34,10 @@ impl Bitwarden<'_> {
         args.extend(self.organization.iter().flat_map(|id| ["--organizationid", id.as_str()]));
         args.push("--nointeraction");
         let output = match self.program.stdout(&args)? {
-            Err(failure) if args.first() == Some(&"get") && reports(&failure, "Not found.") => {
+            Err(failure) if args.first() == Some(&"get") && stderr_contains(&failure, "Not found.") => {
                 return Ok(Vec::new());
             }
-            response => text_of(response)?,
+            response => stdout_or_error(response)?,
         };
         let json =
             Value::parse_json(&output).map_err(|_| template_error("`bw` printed no JSON"))?;
@@ -81,7 +81,7 @@ impl Bitwarden<'_> {
     }
 }
 
-fn text_of(response: StoreResponse) -> Result<String, Error> {
+fn stdout_or_error(response: StoreResponse) -> Result<String, Error> {
     response.map(|output| output.to_string()).map_err(|mut failure| {
         failure
             .hint
@@ -115,7 +115,7 @@ pub(super) fn items(request: &Request<'_>) -> Result<Vec<Value>, Error> {
         state: format!("synchronised: {sync}"),
     };
     if sync {
-        text_of(program.stdout(&["sync", "--nointeraction"])?)?;
+        stdout_or_error(program.stdout(&["sync", "--nointeraction"])?)?;
     }
     let bitwarden = Bitwarden { program, organization: settings.argument(&["organization_id"])? };
     let collections: Vec<Option<String>> =

@@ -16,7 +16,7 @@ use minijinja::Error;
 use protocol::byte_text;
 use protocol::value::Value;
 use services::google::{self, Chosen};
-use services::{Api, Failure, Result as Asked, encoded};
+use services::{Api, Failure, Result as ServiceResult, encoded};
 
 const KEY: &[&str] = &["key", "name", "secret", "secret_id"];
 const OPTIONS: &[&str] = &[
@@ -45,7 +45,7 @@ pub(super) fn secrets(request: &Request<'_>) -> Result<Vec<Value>, Error> {
     let contents = settings
         .non_empty(&[Argument("service_account_contents"), Argument("service_account_info")])?
         .or(settings.non_empty(&[Env("GCP_SERVICE_ACCOUNT_CONTENTS")])?);
-    let chosen = Chosen {
+    let auth_options = Chosen {
         kind: text(&["auth_kind"], &["GCP_AUTH_KIND"])?,
         file: text(&["service_account_file"], &["GCP_SERVICE_ACCOUNT_FILE"])?,
         // Templating may already have converted the JSON to a dictionary.
@@ -96,7 +96,7 @@ pub(super) fn secrets(request: &Request<'_>) -> Result<Vec<Value>, Error> {
         );
         let identity = format!(
             "{:?} {:?} {:?} {:?} {:?}",
-            chosen.kind, chosen.file, chosen.contents, chosen.email, chosen.token
+            auth_options.kind, auth_options.file, auth_options.contents, auth_options.email, auth_options.token
         );
         let outcome =
             cached_response(request, &format!("google {default_url} {path} {identity}"), || {
@@ -104,7 +104,7 @@ pub(super) fn secrets(request: &Request<'_>) -> Result<Vec<Value>, Error> {
                     "Google Secret Manager",
                     "secretmanager",
                     &default_url,
-                    &chosen,
+                    &auth_options,
                     &settings.environment,
                 )?;
                 let response = match api.get(&path) {
@@ -149,7 +149,7 @@ pub(super) fn secrets(request: &Request<'_>) -> Result<Vec<Value>, Error> {
 
 /// Returns the API path of a secret's newest enabled version, given the path of its `latest`
 /// version.
-fn newest_enabled_version(api: &Api<'_>, latest: &str) -> Asked<String> {
+fn newest_enabled_version(api: &Api<'_>, latest: &str) -> ServiceResult<String> {
     let root = latest.trim_end_matches("/latest:access");
     let listed = api.get(&format!("{root}?filter=state:ENABLED"))?;
     let numbers = listed["versions"]

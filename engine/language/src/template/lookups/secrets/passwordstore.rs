@@ -2,7 +2,7 @@
 //!
 //! Source: <https://www.passwordstore.org>.
 
-use super::program::{Program, reports};
+use super::program::{Program, stderr_contains};
 use super::{delegate_to_collection, store_error};
 use crate::configuration::Origin::{Argument, Env, Ini, IniPath, Variable};
 use crate::locks::lock;
@@ -141,7 +141,7 @@ fn read_entry(settings: &Settings<'_>, name: &str) -> Result<Option<String>, Err
     let _guard = (locking == "readwrite").then(|| lock(&READ_LOCK));
     match program.stdout(&["show", name])? {
         Ok(printed) => Ok(Some(printed.to_string())),
-        Err(failure) if reports(&failure, "not in the password store") => Ok(None),
+        Err(failure) if stderr_contains(&failure, "not in the password store") => Ok(None),
         Err(failure) => Err(store_error(failure, None)),
     }
 }

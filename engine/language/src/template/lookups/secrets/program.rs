@@ -46,6 +46,6 @@ impl Program<'_> {
 
 /// Returns true if a failed program printed `text`. These programs use one exit code for all
 /// errors.
-pub(super) fn reports(failure: &Failure, text: &str) -> bool {
+pub(super) fn stderr_contains(failure: &Failure, text: &str) -> bool {
     failure.notes.iter().any(|note| note.contains(text))
 }

@@ -35,7 +35,7 @@ impl Rewriter<'_> {
     /// Rewrites `{% set x | f %}` to `{% set x | _captured | f %}{% set _ = _capture()
     /// %}`, and a `filter` block likewise.
     pub(super) fn capture_block(&mut self, statement_start: usize, filters: Option<&Expr<'_>>) {
-        let Some(tag) = self.tag(statement_start) else { return };
+        let Some(tag) = self.enclosing_tag(statement_start) else { return };
         match filters {
             Some(chain) => {
                 self.insert(first_filter(chain), 1, i64::MIN, format!("{END_CAPTURE} | "))
@@ -50,7 +50,7 @@ impl Rewriter<'_> {
     pub(super) fn wrap_macro(&mut self, definition: &Spanned<Macro<'_>>) {
         let span = definition.span();
         let (Some(header), Some(footer)) =
-            (self.tag(span.start_offset as usize), self.tag(span.end_offset as usize))
+            (self.enclosing_tag(span.start_offset as usize), self.enclosing_tag(span.end_offset as usize))
         else {
             return;
         };

@@ -275,7 +275,7 @@ impl<'s> Rewriter<'s> {
             .tokens
             .iter()
             .find(|(token, start, _)| matches!(token, Token::BlockEnd) && *start >= to);
-        let (Some((first, last)), Some((_, close_start, close_end))) = (self.tag(from), closing)
+        let (Some((first, last)), Some((_, close_start, close_end))) = (self.enclosing_tag(from), closing)
         else {
             return;
         };
@@ -332,7 +332,7 @@ impl<'s> Rewriter<'s> {
                 _ => continue,
             }
             if depth == 0 {
-                return self.tag(pair[0].1).filter(|(found, _)| *found == at);
+                return self.enclosing_tag(pair[0].1).filter(|(found, _)| *found == at);
             }
         }
         None
@@ -374,7 +374,7 @@ impl<'s> Rewriter<'s> {
     /// Rewrites an `if` so that it prints a placeholder instead of a branch if its condition is
     /// unknown.
     fn rewrite_partial_if(&mut self, c: &IfCond<'_>, source: &'s str) {
-        let Some(tag) = self.tag(start(&c.expr)) else { return };
+        let Some(tag) = self.enclosing_tag(start(&c.expr)) else { return };
         let (open, text, close) =
             self.skipped_body(tag, c.true_body.iter().chain(&c.false_body), source);
         self.begin_gaps(END_CONDITION, self.tokens[tag.0 + 1].2);
@@ -385,7 +385,7 @@ impl<'s> Rewriter<'s> {
     /// Rewrites a `for` so that it prints a placeholder instead of looping if its iterable is
     /// unknown.
     fn rewrite_partial_loop(&mut self, f: &ForLoop<'_>, source: &'s str) {
-        let Some(tag) = self.tag(start(&f.iter)) else { return };
+        let Some(tag) = self.enclosing_tag(start(&f.iter)) else { return };
         let is_in = |(token, at, _): &(Token<'_>, usize, usize)| {
             matches!(token, Token::Ident("in")) && *at <= start(&f.iter)
         };

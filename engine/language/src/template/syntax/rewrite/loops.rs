@@ -144,7 +144,7 @@ impl Rewriter<'_> {
 
     /// Rewrites the opening tag of such a loop.
     pub(super) fn filtered_loop(&mut self, f: &ForLoop<'_>, variable: &str) {
-        let Some((first, last)) = self.tag(start(&f.iter)) else { return };
+        let Some((first, last)) = self.enclosing_tag(start(&f.iter)) else { return };
         let span = |keyword: &str, from: usize| {
             let found = self.tokens[first..last].iter().find(|(token, at, _)| {
                 *at >= from && matches!(token, Token::Ident(w) if *w == keyword)

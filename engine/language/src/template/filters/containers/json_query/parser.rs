@@ -85,7 +85,7 @@ pub(super) fn parse(text: &str) -> Result<Query, Error> {
     let query = parser.pipe()?;
     match parser.tokens.get(parser.cursor) {
         None => Ok(query),
-        Some(left) => Err(template_error(format!("json_query cannot read {text} after {left:?}"))),
+        Some(token) => Err(template_error(format!("json_query cannot read {text} after {token:?}"))),
     }
 }
 
