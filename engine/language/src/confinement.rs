@@ -18,18 +18,18 @@ static READABLE: OnceLock<Vec<PathBuf>> = OnceLock::new();
 /// The names that `marker_variable` has returned.
 static MARKERS: RwLock<Vec<String>> = RwLock::new(Vec::new());
 
-/// Confines this process for the rest of its life. `readable` holds canonical paths. Later calls
-/// have no effect.
+/// Confines this process: restricts it, until it exits, to the files of an untrusted project.
+/// `readable` lists their canonical paths. Later calls have no effect.
 pub fn confine(readable: Vec<PathBuf>) {
     READABLE.get_or_init(|| readable);
 }
 
-/// Returns true if this process is confined.
+/// Returns true if this process is confined to an untrusted project's files, as in `engine diff`.
 pub fn is_active() -> bool {
     READABLE.get().is_some()
 }
 
-/// Returns true unless this process is confined and the path leads out of what it may read.
+/// Returns false if [`confine`] was called and the path resolves outside the readable paths.
 pub fn may_read(path: &Path) -> bool {
     let Some(readable) = READABLE.get() else { return true };
     let resolved = path.canonicalize().unwrap_or_else(|_| resolve_missing(path));
@@ -64,7 +64,7 @@ pub fn marker_variable(source: &Path) -> String {
     name
 }
 
-/// Returns the names of the marker variables that exist in any scope.
+/// Returns the names of all placeholder variables for unreadable sources, such as encrypted files.
 pub(crate) fn marker_variables() -> Vec<String> {
     read(&MARKERS).clone()
 }

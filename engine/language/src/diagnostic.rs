@@ -132,7 +132,7 @@ impl Diagnostic {
         self.hints.push(hint.into());
         self
     }
-    /// Adds a "did you mean" hint if one of the `candidates` names is similar to `misspelled`.
+    /// Adds a "did you mean" hint if one of the `candidates` is similar to `misspelled`.
     #[must_use]
     pub fn nearest<'a>(
         self,

@@ -82,7 +82,7 @@ impl Templates {
         Frame::new(scope.clone(), self.environments.clone())
     }
 
-    /// Calls `render` with a new frame. If a variable is undefined that an unreadable source may
+    /// Calls `render` with a new frame. If a variable is undefined that an undecryptable file may
     /// define, calls it again with such variables unknown.
     fn render<T>(
         &self,
@@ -97,14 +97,14 @@ impl Templates {
         }
     }
 
-    /// In a confined process, identifies files and directories by their content and by the variables
-    /// that they may read.
+    /// Returns a digest of files and directories, and of the variables that they may read, so that
+    /// `engine diff` can compare them between revisions.
     pub fn identify_paths(&self, paths: &[PathBuf], scope: &Arc<dyn Scope>) -> Identity {
         identify::identify_paths(paths, &self.frame(scope))
     }
 
-    /// Marks registered secrets in the result, and reports it to the scope if it contains any
-    /// secret.
+    /// Marks strings that contain a `register_secret` value as secret. If the result contains any
+    /// secret, passes it to the scope (`Scope::hear`) for redaction in messages.
     fn report_secrets(&self, value: Result<Value>, scope: &Arc<dyn Scope>) -> Result<Value> {
         let value = self.vault().mark_registered(value?);
         if value.has_secret() {
@@ -272,7 +272,8 @@ impl Templates {
     }
 }
 
-/// In a confined process, returns the sources of a scope's variables that cannot be read.
+/// Returns digests of the variable sources in a scope that `engine diff` cannot read, such as
+/// encrypted files.
 pub fn unreadable_sources(scope: &Arc<dyn Scope>) -> Vec<Identity> {
     unreadable::sources(scope, false)
 }

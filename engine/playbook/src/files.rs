@@ -143,7 +143,8 @@ impl Files {
         Ok(merged.into_iter().collect())
     }
 
-    /// Records the `collections` keyword of a play, role, block or task, for use by `may_have`.
+    /// Records the `collections` keyword of a play, role, block or task, for use by
+    /// `may_have_external_module`.
     pub(super) fn record_collections(&self, owner: &Node) {
         if let Some(keyword) = owner.get("collections") {
             let mut state = self.state();

@@ -112,8 +112,9 @@ static MODULE_FILE_NAMES: Mutex<BTreeMap<usize, Arc<BTreeSet<String>>>> =
     Mutex::new(BTreeMap::new());
 
 /// Returns the task with its module name resolved: to a user's module or action plugin that
-/// overrides a built-in one (never for `ansible.builtin.NAME`), to the installed original of a
-/// built-in module that lacks one of the task's arguments, or to where a collection redirects it.
+/// overrides a built-in one (never for `ansible.builtin.NAME`), to the installed Python
+/// implementation of a built-in module that lacks one of the task's arguments, or to where a
+/// collection redirects it.
 pub fn resolve_task(task: &Arc<Task>) -> Arc<Task> {
     resolve_task_among(task, &global_collections())
 }

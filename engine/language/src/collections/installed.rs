@@ -31,7 +31,7 @@ pub fn collection_folders(collection: &str, search_from: &Path) -> Vec<PathBuf> 
     checkout.into_iter().chain(installed).collect()
 }
 
-/// Returns the first existing directory `subdirectory` a collection, searching in the order of
+/// Returns the first existing `subdirectory` of a collection, searching in the order of
 /// `collection_folders` for each file in `search_from`. A playbook's roles share most of their
 /// ancestors, so each ancestor is checked only once.
 pub(crate) fn folder_in_collection(

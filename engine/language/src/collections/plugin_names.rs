@@ -140,8 +140,8 @@ const BUILT_IN: &[Plugins] = &[
     ("lookup", "google.cloud", &["gcp_secret_manager"]),
 ];
 
-/// Plugins that were part of Ansible before collections, and still answer to their short names.
-/// Those that are built in are not listed.
+/// Plugins that were part of Ansible before collections, and can still be called by their short
+/// names. Those that are built in are not listed.
 const MOVED_OUT_OF_CORE: &[Plugins] = &[
     (
         "filter",
@@ -199,7 +199,7 @@ fn collections_with<'a>(
         .map(|(_, collection, _)| *collection)
 }
 
-/// Returns true if the built-in plugin named `short_name` implements `collection.short`.
+/// Returns true if the built-in plugin named `short_name` implements `collection.short_name`.
 pub(crate) fn is_built_in(kind: &str, collection: &str, short_name: &str) -> bool {
     is_core(collection)
         || collections_with(BUILT_IN, kind, short_name)

@@ -1,7 +1,7 @@
 //! The identity of an unknown value: a digest of the expression and the inputs that determine it.
 //! Two revisions of a project produce the same value if the digests are equal.
 //!
-//! An identity travels in the label of a [`Value::Unknown`], between control characters.
+//! An identity is embedded in the label of a [`Value::Unknown`], between control characters.
 
 use protocol::value::Value;
 use sha2::{Digest, Sha256};
@@ -14,10 +14,10 @@ const END: char = '\u{3}';
 /// Half of SHA-256, which is enough to resist collisions that the author of a branch constructs.
 const DIGEST_BYTES: usize = 16;
 
-/// Causes only serve messages, and each value that is derived from this one repeats them.
+/// Causes are only used in messages, and each value that is derived from this one repeats them.
 const MAX_CAUSES: usize = 32;
 
-/// What determines a value.
+/// A digest of the inputs that determine an unknown value, with their descriptions.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct Identity {
     digest: String,
@@ -34,7 +34,8 @@ impl Identity {
         builder.finish().described_as(description)
     }
 
-    /// Returns the identity in the label of an unknown value. A label without one identifies itself.
+    /// Returns the identity in the label of an unknown value. A label without one identifies
+    /// itself.
     pub fn of_label(label: &str) -> Identity {
         let mut found: Vec<Identity> = label.split(START).skip(1).filter_map(parse).collect();
         if found.len() > 1 {
@@ -105,7 +106,8 @@ pub struct IdentityBuilder {
 }
 
 impl IdentityBuilder {
-    /// The tag and the length keep different sequences of parts from having the same bytes.
+    /// Hashes one part. The tag and the length keep different sequences of parts from having the
+    /// same bytes.
     fn add_part(&mut self, tag: u8, bytes: &[u8]) {
         self.hasher.update([tag]);
         self.hasher.update((bytes.len() as u64).to_le_bytes());

@@ -72,7 +72,7 @@ fn absolute_path(path: &Path) -> PathBuf {
         .map_or_else(|_| path.to_path_buf(), |path| path.components().collect())
 }
 
-/// Describes a path that a confined process may not read.
+/// Describes a path that `engine diff` may not read because it is outside the project.
 fn outside_repository(path: &Path) -> String {
     format!("{}, which is outside the repository", path.display())
 }
@@ -126,8 +126,8 @@ pub fn may_make(name: &str, arguments: &str) {
         .push(PossibleCreator { name: name.to_owned(), arguments_text: arguments.to_owned() });
 }
 
-/// Returns the first of the paths that exists once the planned changes are made, or `Open` if only
-/// apply can tell. With `files_only`, only regular files count.
+/// Returns the first of the paths that exists once the planned changes are made, or `Open` if that
+/// is unknown until apply. With `files_only`, only regular files count.
 pub fn first(paths: impl IntoIterator<Item = PathBuf>, files_only: bool) -> Found {
     let planned = read_planned();
     let mut missing = Vec::new();
@@ -153,8 +153,8 @@ pub fn first(paths: impl IntoIterator<Item = PathBuf>, files_only: bool) -> Foun
 }
 
 /// Returns whether a path exists once the planned changes are made; with `files_only`, only a
-/// regular file counts. A missing path is `Open` only if a task recorded by `may_make` mentions its
-/// name.
+/// regular file counts. A missing path is `Open` (unknown until apply) only if the arguments of a
+/// task that may create files mention its name.
 pub fn at(path: &Path, files_only: bool) -> Found {
     read_planned().at(path, files_only)
 }
@@ -263,8 +263,8 @@ impl Planned {
         matches!(self.nearest_planned_state(&absolute_path(path)), Some((_, State::Removed(creators))) if *creators == self.creators.len())
     }
 
-    /// Returns whether a path exists once the planned changes are made, or `Open` if only apply can
-    /// tell. With `files_only`, only a regular file counts.
+    /// Returns whether a path exists once the planned changes are made, or `Open` if that is
+    /// unknown until apply. With `files_only`, only a regular file counts.
     fn at(&self, path: &Path, files_only: bool) -> Found {
         if !confinement::may_read(path) {
             return Found::Open(outside_repository(path));

@@ -74,13 +74,13 @@ pub const SOURCES: [(&str, &str); 42] = [
 const SOURCES_OF_2_22: &[(&str, &str)] =
     &[("ansible.module_utils.secrets", include_str!("stand_ins/module_utils/secrets.py"))];
 
-/// Returns the names and sources of all stand-ins.
+/// Returns the names and sources of all bundled replacements for Ansible's Python modules.
 pub fn all() -> impl Iterator<Item = &'static (&'static str, &'static str)> {
     SOURCES.iter().chain(SOURCES_OF_2_22)
 }
 
-/// Returns true if a stand-in Python module is a package. `ansible.plugins.action` is a package
-/// because it has a submodule for each built-in action.
+/// Returns true if a bundled replacement Python module is a package. `ansible.plugins.action` is a
+/// package because it has a submodule for each built-in action.
 pub fn is_package(name: &str) -> bool {
     name == "ansible.plugins.action"
         || all()

@@ -72,7 +72,8 @@ impl fmt::Display for Zone {
     }
 }
 
-/// Returns the microseconds from the start of 1970 to `clock`, both read on the same clock.
+/// Returns the microseconds from the start of 1970 to the wall-clock time `clock`, ignoring time
+/// zones.
 pub(crate) fn epoch_micros(clock: DateTime) -> i128 {
     clock.duration_since(EPOCH).as_micros()
 }

@@ -107,7 +107,7 @@ impl Implementation {
     }
 
     /// Returns true if the lookup depends only on its terms, variables and the project's files.
-    /// Only such lookups run in a confined process.
+    /// Only such lookups run when `engine diff` evaluates an untrusted project.
     fn reads_only_project(&self, short_name: &str) -> bool {
         let tables = [lists::LOOKUPS, sequence::LOOKUPS, files::LOOKUPS, tables::LOOKUPS];
         let mut names = tables.into_iter().flatten().map(|(name, _)| *name);
@@ -269,7 +269,8 @@ pub(crate) fn with_lookup(
     }
 }
 
-/// Adds each term of a lookup to an identity: its value, or its text if it is undefined.
+/// Adds each term of a lookup to the digest that identifies its unknown result: its value, or its
+/// text if it is undefined.
 fn identify_terms(terms: &Node, frame: &Arc<Frame>, builder: &mut IdentityBuilder) {
     match (node_value(terms, frame), terms.as_list(), terms.as_map()) {
         (Ok(value), ..) => builder.value(&value),

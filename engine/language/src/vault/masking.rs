@@ -30,6 +30,7 @@ impl Vault {
         lock(&self.masking).registered.insert(secret.into());
     }
 
+    /// Returns the secrets that playbooks passed to the `register_secret` filter.
     pub(super) fn registered(&self) -> Vec<Arc<str>> {
         lock(&self.masking).registered.iter().cloned().collect()
     }

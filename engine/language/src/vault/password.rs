@@ -36,7 +36,7 @@ impl Wanted {
         matches!(self.source.as_str(), "prompt" | "prompt_ask_vault_pass")
     }
 
-    /// Obtains the password by prompt, file or script; `known_secrets` passwords decrypt an
+    /// Obtains the password by prompt, file or script; the passwords in `known_secrets` decrypt an
     /// encrypted password file. An empty password is an error.
     fn read_secret(&self, known_secrets: &[Secret], ask: Ask<'_>) -> Result<Secret> {
         let password = match self.source.as_str() {

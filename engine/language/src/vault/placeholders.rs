@@ -7,8 +7,8 @@ use protocol::value::Value;
 use std::path::Path;
 
 impl Vault {
-    /// In a confined process, returns the identity of a file's content if it is encrypted with
-    /// Ansible Vault and no password decrypts it.
+    /// In `engine diff` (a confined process), returns a digest of a file's content if it is
+    /// encrypted with Ansible Vault and no password decrypts it.
     pub fn undecryptable(&self, path: &Path, bytes: &[u8]) -> Option<Identity> {
         let description = || format!("the encrypted file {}", path.display());
         (confinement::is_active() && is_encrypted(bytes) && self.content(path, bytes).is_err())

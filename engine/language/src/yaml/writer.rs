@@ -263,8 +263,9 @@ fn tag_and_text(value: &Value) -> (&'static str, String) {
     }
 }
 
-/// libyaml-safer 0.3 tests the second character of a line instead of the first to decide whether
-/// the line is indented. It then adds or loses a line break, unless both tests agree.
+/// Returns true if the emitter can write this string as a folded scalar. libyaml-safer 0.3 tests
+/// the second character of a line instead of the first to decide whether the line is indented. It
+/// then adds or loses a line break, unless both tests agree.
 fn folds_correctly(text: &str) -> bool {
     let is_blank = |c: Option<char>| matches!(c, None | Some(' ' | '\t'));
     let tests_agree = |line: &str| is_blank(line.chars().next()) == is_blank(line.chars().nth(1));
@@ -300,6 +301,7 @@ impl AstralEscapes {
         AstralEscapes { is_enabled: !Self::has_lookalike(value), hidden: Vec::new() }
     }
 
+    /// Returns true if a string in the value could be mistaken for `PLACEHOLDER`.
     fn has_lookalike(value: &Value) -> bool {
         match value {
             Value::Str(text) => text.contains('\u{fffe}') || text.contains(r"\uFFFE"),
@@ -309,6 +311,7 @@ impl AstralEscapes {
         }
     }
 
+    /// Replaces each character beyond U+FFFF with `PLACEHOLDER`, and saves it for `restore`.
     fn hide(&mut self, text: String) -> String {
         // Characters that represent raw bytes must be written as those bytes.
         let is_astral = |c: char| c > '\u{ffff}' && byte_text::surrogate(c).is_none();
@@ -319,6 +322,7 @@ impl AstralEscapes {
         text.replace(is_astral, Self::PLACEHOLDER)
     }
 
+    /// Replaces the placeholders in emitted YAML with `\U…` escapes of the saved characters.
     fn restore(self, yaml: String) -> String {
         if self.hidden.is_empty() {
             return yaml;

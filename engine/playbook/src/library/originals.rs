@@ -15,18 +15,20 @@ use std::path::{Path, PathBuf};
 /// The prefix of a module name that means the installed original. A fully qualified name follows.
 pub(super) const PREFIX: &str = "original.";
 
-/// Returns a module's name without the prefix that marks a fallback to the original.
+/// Strips the `original.` prefix, which selects Ansible's Python module instead of the built-in
+/// one.
 pub fn unmarked_name(name: &str) -> &str {
     marked_name(name).unwrap_or(name)
 }
 
-/// Returns the fully qualified name after the prefix, if `name` marks a fallback to the original.
+/// Returns the fully qualified name after the `original.` prefix, which selects Ansible's Python
+/// module instead of the built-in one; `None` if there is no such prefix.
 pub(super) fn marked_name(name: &str) -> Option<&str> {
     name.strip_prefix(PREFIX).filter(|rest| rest.matches('.').count() == 2)
 }
 
-/// Returns the marked name of the original, if the built-in module would reject the task's
-/// arguments and the installed original documents all those that it rejects.
+/// Returns `original.FQCN`, which selects Ansible's Python module, if the built-in module would
+/// reject some of the task's arguments and the installed Python module documents all of them.
 pub(super) fn fallback_name(task: &Task) -> Option<String> {
     let action = &task.action;
     let module = registry::find(&action.module)?;
@@ -51,7 +53,7 @@ pub(super) fn fallback_name(task: &Task) -> Option<String> {
     is_documented.then(|| format!("{PREFIX}{name}"))
 }
 
-/// Finds the file of the original with this fully qualified name.
+/// Finds the file of the installed Python module with this fully qualified name.
 pub(super) fn find(name: &str, task_file: &Path) -> Option<PathBuf> {
     match name.strip_prefix("ansible.builtin.") {
         Some(short_module) => {

@@ -43,7 +43,7 @@ pub(crate) fn listed_collection_dirs(collection: &str, search_from: &Path) -> Ve
     let mut folders = collection_folders(collection, search_from);
     folders.retain(|folder| folder.is_dir());
     // Locating Ansible starts Python. That is not worthwhile for the collections of built-in
-    // modules, which have neither roles nor namesakes.
+    // modules, which have neither roles nor modules that shadow built-in ones.
     let is_built_in = || registry::MODULES.iter().any(|module| module.collection == collection);
     if folders.is_empty() && !is_built_in() {
         folders.extend(bundled_collection_dir(collection));

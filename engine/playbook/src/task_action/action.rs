@@ -156,8 +156,8 @@ impl Reader<'_> {
         Some(action)
     }
 
-    /// Parses a string of the form `module k=v …`, the value of the keyword `word`, into a module
-    /// call.
+    /// Parses a string of the form `module k=v …`, the value of `action` or `local_action`
+    /// (`word`), into a module call.
     fn parse_module_and_arguments(
         &mut self,
         word: &str,

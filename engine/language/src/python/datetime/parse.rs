@@ -89,6 +89,7 @@ fn format_to_regex(format: &str, pattern: &mut String, codes: &mut Vec<char>) ->
     Ok(())
 }
 
+/// Returns the format that a shorthand directive such as `%F` stands for.
 fn expand_directive(code: char) -> Option<&'static str> {
     match code {
         'c' => Some("%a %b %d %H:%M:%S %Y"),
@@ -105,7 +106,8 @@ impl Fields<'_> {
         self.0.iter().rfind(|(code, _)| codes.contains(*code)).copied()
     }
 
-    /// Returns the last such field as a number. Names count from 1.
+    /// Returns the last field that one of the directives in `codes` matched, as a number. Month and
+    /// weekday names are numbered from 1.
     fn number(&self, codes: &str) -> Option<(char, i16)> {
         let (code, text) = self.last(codes)?;
         let matches_text =
@@ -153,6 +155,8 @@ impl Fields<'_> {
         ))
     }
 
+    /// Builds the date from an ISO week, a day of the year, a week and weekday, or a month and day,
+    /// in that order of precedence.
     fn date(&self) -> Option<Date> {
         let year = match self.number("Yy") {
             Some(('y', year)) => year + if year < 69 { 2000 } else { 1900 },

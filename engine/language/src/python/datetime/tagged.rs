@@ -15,7 +15,8 @@ type Entry = (Weak<str>, Temporal);
 /// The strings that are dates or times, by address.
 static TAGGED: LazyLock<Mutex<HashMap<usize, Entry>>> = LazyLock::new(Mutex::default);
 
-/// Rules out nearly all ordinary strings without taking the lock.
+/// Returns true if a string looks like a date or time, and so may be listed in `TAGGED`. This rules
+/// out nearly all ordinary strings without taking the lock.
 fn may_be_tagged(text: &str) -> bool {
     const MAX_BYTES: usize = 40;
     text.len() <= MAX_BYTES
@@ -24,7 +25,8 @@ fn may_be_tagged(text: &str) -> bool {
 }
 
 impl Temporal {
-    /// Converts the value to data. A time zone becomes an ordinary string.
+    /// Converts the value to a `Value::Str`, and records its type in `TAGGED` under the string's
+    /// address. A time zone becomes an ordinary string.
     pub(crate) fn to_data(&self) -> Value {
         let text: Arc<str> = self.to_string().into();
         let mut tagged = TAGGED.lock().unwrap_or_else(PoisonError::into_inner);

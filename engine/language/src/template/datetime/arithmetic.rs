@@ -64,6 +64,7 @@ fn number(value: &JinjaValue) -> Option<f64> {
     (value.kind() == ValueKind::Number).then(|| f64::try_from(value.clone()).ok()).flatten()
 }
 
+/// Creates a `timedelta`, and fails if it is outside Python's range.
 fn delta(micros: i128) -> Result<JinjaValue, Error> {
     if micros.div_euclid(MICROS_PER_DAY).abs() > MAX_DELTA_DAYS {
         return Err(out_of_range_error());

@@ -153,6 +153,7 @@ fn zone_argument(call: &Call, position: usize, name: &str) -> Result<Option<Zone
     }
 }
 
+/// Implements `replace` of a date, time or datetime. `clock` is `this` as a datetime.
 fn replace(this: &Temporal, clock: DateTime, call: &Call) -> Result<Temporal, Error> {
     const FIELDS: [&str; 8] =
         ["year", "month", "day", "hour", "minute", "second", "microsecond", "tzinfo"];

@@ -76,7 +76,7 @@ fn require_number(value: &Value) -> Result<f64, Error> {
     }
 }
 
-/// Converts a value to `f64` as `number` does, with an error that names the filter.
+/// Converts a value to `f64` as `require_number` does, with an error that names the filter.
 fn require_number_for_filter(filter: &str, value: &Value) -> Result<f64, Error> {
     require_number(value).map_err(|_| {
         template_error(format!(

@@ -65,6 +65,7 @@ struct LoopState {
     last_changed: Option<Vec<JinjaValue>>,
 }
 
+/// Creates the state of a `{% for … if … %}` loop whose condition is evaluated item by item.
 pub(crate) fn filtered(source: JinjaValue) -> Result<JinjaValue, Error> {
     if source.is_undefined() {
         return Err(ErrorKind::UndefinedError.into());

@@ -324,6 +324,7 @@ pub(crate) fn compare_in_chain(
     Ok(is_true)
 }
 
+/// Returns the operand that `compare_in_chain` saved: `b` in `a < b <= c`.
 pub(crate) fn previous_operand() -> JinjaValue {
     PREVIOUS_OPERAND.take()
 }

@@ -41,8 +41,9 @@ impl<'a> Settings<'a> {
         self.request.frame.engine().warn(message);
     }
 
-    /// Returns the value from the first origin that is set. As in Ansible, null is unset, but an
-    /// empty string is a value and overrides the origins after it.
+    /// Returns an option from the first of `origins` (arguments, variables, the environment or
+    /// `ansible.cfg`) that sets it. As in Ansible, null is unset, but an empty string is a value
+    /// and overrides the origins after it.
     pub(super) fn value(&self, origins: &[Origin<'_>]) -> Result<Option<Value>, Error> {
         let inline_value = origins.iter().find_map(|origin| match origin {
             Origin::Argument(name) => self.term.get(*name),

@@ -69,8 +69,9 @@ impl RenderResult for Value {
     }
 }
 
-/// Returns true if a result holds for every scope with the same variables. In a confined process,
-/// that includes unknown results, because they do not depend on the progress of a plan.
+/// Returns true if a result is valid for every scope with the same variables. In `engine diff` (a
+/// confined process), that includes unknown results, because they do not depend on the progress of
+/// a plan.
 fn is_reusable(result: &impl RenderResult) -> bool {
     result.is_known() || crate::confinement::is_active()
 }

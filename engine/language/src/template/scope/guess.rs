@@ -23,8 +23,8 @@ pub fn guessing<T>(render: impl FnOnce() -> T) -> T {
     render()
 }
 
-/// Returns true within [`guessing`]. In that case it also prevents caching, because the task's real
-/// render may differ.
+/// Returns true within [`guessing`], which renders ahead of time for a task that may never run. In
+/// that case it also prevents caching, because the task's real render may differ.
 pub(crate) fn is_speculative() -> bool {
     let is_speculative = IS_SPECULATIVE.get();
     if is_speculative {

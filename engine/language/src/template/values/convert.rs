@@ -193,8 +193,8 @@ pub(crate) fn to_data_skipping_undefined(value: &JinjaValue) -> Result<Value, Er
     data(value)
 }
 
-/// Converts a value to data for a filter, which needs all of it. An unknown part aborts the filter,
-/// and a secret part makes the result secret.
+/// Converts a template value to plain data for a filter, with secrets revealed. Fails if it is
+/// undefined. An unknown part aborts the filter, and a secret part makes the result secret.
 pub(crate) fn to_plain_data(value: &JinjaValue) -> Result<Value, Error> {
     let value = data(value)?;
     if let Some(label) = value.first_unknown() {

@@ -264,7 +264,7 @@ pub(crate) fn with_plugin_hint(
     native: &[&str],
 ) -> Diagnostic {
     let short_name = name.rsplit('.').next().unwrap_or(name);
-    // A built-in with the same short name is a different plugin, and no correction.
+    // A built-in with the same short name is a different plugin, so it is not suggested.
     let shares_builtin_name = native.contains(&short_name);
     let candidates =
         native.iter().copied().filter(|candidate| !shares_builtin_name && !candidate.contains('.'));

@@ -134,7 +134,7 @@ impl Frame {
         Some(Frame::new(self.scope.clone(), self.engine.clone()))
     }
 
-    /// Returns true if the user wrote this text.
+    /// Returns true if the user wrote this string, so that it is trusted as an expression.
     pub(crate) fn is_user_written(&self, text: &str) -> bool {
         cache::mark_uncacheable();
         self.scope.is_written(text)

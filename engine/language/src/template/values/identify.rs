@@ -1,9 +1,9 @@
 //! In a confined process, gives each unknown result of a template an [`Identity`].
 //!
 //! Rendering stops at the first unknown value, so it does not show what else the result depends on.
-//! The template's text is therefore searched for the variables and files that it may read. A variable
-//! counts by its value and not by its name, so renaming or moving it keeps the identity. If in doubt,
-//! an input is included: that may report a change too many, but never hides one.
+//! The template's text is therefore searched for the variables and files that it may read. A
+//! variable counts by its value and not by its name, so renaming or moving it keeps the identity.
+//! If in doubt, an input is included: that may report a spurious change, but never hides one.
 
 mod files;
 mod tokens;
@@ -49,7 +49,8 @@ impl<'a> Template<'a> {
         Template { text, options: &[], place }
     }
 
-    /// Returns the template's result with an identity if it is unknown and the process is confined.
+    /// In `engine diff` (a confined process), labels an unknown result with a digest of its inputs,
+    /// so that two revisions can be compared. Any other result is returned unchanged.
     pub(crate) fn identify(&self, result: Value, frame: &Arc<Frame>) -> Value {
         let Value::Unknown(label) = result.reveal() else { return result };
         let address = self.text.as_ptr().addr();
@@ -73,8 +74,9 @@ impl<'a> Template<'a> {
             && self.options.iter().all(|(name, _)| !name.ends_with("_string"))
     }
 
-    /// Identifies a template that consists of text and `{{ }}` by evaluating each expression alone.
-    /// It then makes no difference whether a known part is literal or comes from a loop item.
+    /// Computes the digest of a template that consists of text and `{{ }}` by evaluating each
+    /// expression alone. It then makes no difference whether a known part is literal or comes from
+    /// a loop item.
     fn identify_by_expression(&self, frame: &Arc<Frame>) -> Option<Identity> {
         let has_other_syntax =
             ["{%", "{#", "{{-", "-}}"].iter().any(|delimiter| self.text.contains(delimiter));
@@ -109,7 +111,8 @@ impl<'a> Template<'a> {
         Some(builder.finish())
     }
 
-    /// Identifies the template by its whole text. `label` names the unknown values that it used.
+    /// Computes a digest of the template's whole text and of the inputs that it may read. `label`
+    /// names the unknown values that it used.
     fn identify_by_text(&self, label: &str, frame: &Arc<Frame>) -> Identity {
         let mut inputs = Inputs::new(frame);
         inputs.builder.identity(&Identity::of_label(label));
@@ -128,7 +131,8 @@ impl<'a> Template<'a> {
     }
 }
 
-/// Identifies files and directories by their content and by the variables that they may read.
+/// Computes a digest of the content of files and directories, and of the variables that they may
+/// read.
 pub(crate) fn identify_paths(paths: &[PathBuf], frame: &Arc<Frame>) -> Identity {
     let mut inputs = Inputs::new(frame);
     paths.iter().for_each(|path| inputs.add_path(path));
@@ -139,7 +143,7 @@ fn evaluate(text: &str, place: &Place, frame: &Arc<Frame>) -> Option<Value> {
     convert::data(&frame.engine().evaluate(text, place, frame).ok()?).ok()
 }
 
-/// Identifies one `{{ }}` whose evaluation `used` unknown values.
+/// Computes the digest of one `{{ }}` and its inputs. `used` lists the unknown values that it read.
 fn identify_expression(
     text: &str,
     used: &taint::Taint,
@@ -239,8 +243,8 @@ impl<'a> Inputs<'a> {
         }
     }
 
-    /// Looks up a variable and follows the subscripts in `after`, so that only the entry that is used
-    /// counts. Returns its value and the number of tokens that were followed.
+    /// Looks up a variable and follows the subscripts in `after`, so that only the entry that is
+    /// used counts. Returns its value and the number of tokens that were followed.
     fn resolve_variable<'t>(
         &mut self,
         name: &str,
@@ -283,7 +287,8 @@ impl<'a> Inputs<'a> {
         Some((term, length))
     }
 
-    /// Adds the terms, and the files that their includes and lookups may read.
+    /// Adds a template's tokens and variable values to the digest, with the files that its includes
+    /// and lookups may read.
     fn add_terms(&mut self, terms: &[Term<'_>]) {
         for (index, term) in terms.iter().enumerate() {
             match term {
@@ -311,6 +316,7 @@ impl<'a> Inputs<'a> {
         }
     }
 
+    /// Adds the files or variables that a call of the lookup `name` may read to the digest.
     fn add_lookup(&mut self, name: &str, arguments: &[Term<'_>]) {
         let argument = known_argument(arguments);
         if name == "template" {
@@ -325,7 +331,8 @@ impl<'a> Inputs<'a> {
         }
     }
 
-    /// Adds the file with this name, or all files of this `kind` if the name is unknown.
+    /// Adds the file with this name to the digest, or all files of this `kind` if the name is
+    /// unknown.
     fn add_file(&mut self, kind: &str, name: Option<String>) {
         if let Some(name) = name.filter(|name| !name.contains(['*', '?'])) {
             self.add_named_files(kind, &name);
@@ -353,6 +360,7 @@ impl<'a> Inputs<'a> {
         }
     }
 
+    /// Adds the content of a file or directory, and the variables that it mentions, to the digest.
     fn add_path(&mut self, path: &Path) {
         if path.exists() && self.added_paths.insert(path.to_owned()) {
             let summary = files::summary(path);
@@ -361,7 +369,7 @@ impl<'a> Inputs<'a> {
         }
     }
 
-    /// Adds what a text with these words may read.
+    /// Adds the variables and files that a template containing these words may read to the digest.
     fn add_words(&mut self, words: &BTreeSet<String>) {
         for word in words {
             self.add_variable(word);
@@ -378,6 +386,7 @@ impl<'a> Inputs<'a> {
         }
     }
 
+    /// Adds a variable's name and value to the digest, if it is defined.
     fn add_variable(&mut self, name: &str) {
         match self.resolve_variable(name, &[]) {
             Some((Term::String(text), _)) => self.builder.text(&format!("{name}={text}")),
@@ -393,7 +402,8 @@ impl<'a> Inputs<'a> {
         }
     }
 
-    /// Adds the variables that `keys` may select in `vars` and `hostvars`, and returns the identity.
+    /// Adds the variables that `keys` may select in `vars` and `hostvars`, and returns the
+    /// identity.
     fn finish(mut self) -> Identity {
         let keys = std::mem::take(&mut self.keys);
         if self.reads_any_variable {
@@ -435,7 +445,8 @@ fn add_hosts(
     Some(())
 }
 
-/// Adds a value. If one entry of a container cannot be evaluated, the others still count.
+/// Adds a value to the digest. If one entry of a container cannot be evaluated, the others still
+/// count.
 fn add_value(builder: &mut IdentityBuilder, value: &JinjaValue, depth: usize) {
     if let Ok(data) = convert::data(value) {
         builder.value(&data);
@@ -454,7 +465,8 @@ fn add_value(builder: &mut IdentityBuilder, value: &JinjaValue, depth: usize) {
     }
 }
 
-/// Returns the key that the tokens start with (`.a`, `['a']` or `[name]`), and its number of tokens.
+/// Returns the key that the tokens start with (`.a`, `['a']` or `[name]`), and its number of
+/// tokens.
 fn subscript(tokens: &[Token<'_>], frame: &Arc<Frame>) -> Option<(String, usize)> {
     match tokens {
         [Token::Symbol("."), Token::Word(_), Token::Symbol("("), ..] => None,

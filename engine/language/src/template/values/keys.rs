@@ -20,7 +20,8 @@ impl Keys {
         value.downcast_object().map(Keys::Dict).or_else(|| value.downcast_object().map(Keys::Scope))
     }
 
-    /// The value is read first, so that secrets and unknown values are tracked as usual.
+    /// Returns true if the key exists. The value is read first, so that secrets and unknown values
+    /// are tracked as usual.
     pub(crate) fn contains(&self, key: &JinjaValue) -> bool {
         match self {
             Keys::Dict(dict) => dict.get_value(key).is_some() || dict.undefined_cause(key).is_some(),

@@ -45,8 +45,8 @@ pub(crate) fn with_secrecy(value: Value, node: &Node, frame: &Frame) -> Value {
     value.into_secret()
 }
 
-/// Decrypts a `!vault` string to a secret value. It is data: templates in it are not rendered. In a
-/// confined process, a string that cannot be decrypted is unknown.
+/// Decrypts a `!vault` string to a secret value. It is data: templates in it are not rendered. In
+/// `engine diff` (a confined process), a string that cannot be decrypted is unknown.
 pub(crate) fn decrypt_value(text: &str, node: &Node, frame: &Frame) -> Result<Value> {
     match frame.engine().vault().text(text, node.place()) {
         Ok(plain) => Ok(Value::Str(plain).into_sealed(text.into())),

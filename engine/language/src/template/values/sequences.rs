@@ -84,6 +84,7 @@ pub(crate) fn resolve_index(index: i64, length: usize) -> usize {
     if index < 0 { length.saturating_sub(distance) } else { distance }
 }
 
+/// Returns `items[start:stop:step]` by Python's rules. `step` must not be zero.
 fn slice_items<T: Clone>(items: &[T], start: Option<i64>, stop: Option<i64>, step: i64) -> Vec<T> {
     let length = items.len();
     let stride = usize::try_from(step.unsigned_abs()).unwrap_or(usize::MAX);

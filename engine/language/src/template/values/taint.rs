@@ -98,7 +98,7 @@ pub(crate) fn unknown(description: &str) -> Error {
     Error::new(ErrorKind::InvalidOperation, "known only after apply")
 }
 
-/// Marks the running computation as unknown, and returns a stand-in: an error value, a `Gap` in
+/// Marks the running computation as unknown, and returns a placeholder: an error value, a `Gap` in
 /// partial rendering, or an `UnknownValue` inside `is defined`.
 pub(crate) fn unknown_value(description: &str) -> JinjaValue {
     let error = unknown(description);
@@ -165,7 +165,7 @@ pub(crate) fn forget_unknown_since(before: Taint) {
     });
 }
 
-/// Marks the running computation as unknown, and returns a stand-in for a variable that may not
+/// Marks the running computation as unknown, and returns a placeholder for a variable that may not
 /// even be defined, so that `is defined` is unknown too.
 pub(crate) fn unknown_name(description: &str) -> JinjaValue {
     let error = unknown(description);

@@ -1,8 +1,8 @@
 //! Variables from sources that a confined process cannot read, such as an encrypted file.
 //!
 //! Their names are unknown, so any undefined variable could be among them. Assuming that would make
-//! every `default` and `is defined` unknown. A variable is therefore attributed to such a source only
-//! if it has the conventional prefix, or if the template fails without it.
+//! every `default` and `is defined` unknown. A variable is therefore attributed to such a source
+//! only if it has the conventional prefix, or if the template fails without it.
 
 use crate::confinement::{self, Identity, IdentityBuilder};
 use crate::template::scope::{Binding, Scope, cache};
@@ -16,8 +16,8 @@ thread_local! {
     static ASSUMES_ALL_DEFINED: Cell<bool> = const { Cell::new(false) };
 }
 
-/// Returns the unreadable sources of a scope's variables. `is_host` is true if the scope comes from
-/// `hostvars`.
+/// Returns digests of the variable sources in a scope that `engine diff` cannot read, such as
+/// encrypted files. `is_host` is true if the scope comes from `hostvars`.
 pub(crate) fn sources(scope: &Arc<dyn Scope>, is_host: bool) -> Vec<Identity> {
     if !confinement::is_active() {
         return Vec::new();
@@ -30,7 +30,8 @@ pub(crate) fn sources(scope: &Arc<dyn Scope>, is_host: bool) -> Vec<Identity> {
     confinement::marker_variables().iter().filter_map(identity).collect()
 }
 
-/// Returns the label for an undefined variable that is attributed to an unreadable source.
+/// Returns the label of the unknown value that replaces an undefined variable, if an unreadable
+/// source such as an encrypted file is assumed to define it.
 pub(super) fn label(scope: &Arc<dyn Scope>, is_host: bool, name: &str) -> Option<String> {
     if !name.starts_with(CONVENTIONAL_PREFIX) && !ASSUMES_ALL_DEFINED.get() {
         return None;
@@ -48,8 +49,8 @@ pub(super) fn label(scope: &Arc<dyn Scope>, is_host: bool, name: &str) -> Option
     Some(builder.finish().described_as(&format!("`{name}` from {}", names.join(" or "))).label())
 }
 
-/// Runs `render` with every undefined variable attributed to the unreadable sources. Returns `None`
-/// if there are none.
+/// Runs `render` assuming that unreadable sources, such as encrypted files, define every undefined
+/// variable. Returns `None` if there are no such sources.
 pub(crate) fn with_all_defined<T>(render: impl FnOnce() -> T) -> Option<T> {
     if confinement::marker_variables().is_empty() {
         return None;

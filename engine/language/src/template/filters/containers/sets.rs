@@ -29,6 +29,7 @@ fn items(value: &JinjaValue) -> Result<Vec<JinjaValue>, Error> {
     sequences::items(value)
 }
 
+/// Keeps the first item for each distinct `key`, in order.
 fn distinct(
     items: Vec<JinjaValue>,
     key: impl Fn(&JinjaValue) -> Result<Value, Error>,

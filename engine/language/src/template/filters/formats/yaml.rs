@@ -98,6 +98,7 @@ fn general_yaml_text(call: &Call, flow_style: Option<bool>) -> Result<JinjaValue
     yaml_text(&Call { value: call.value.clone(), positional: Vec::new(), named }, 2, flow_style)
 }
 
+/// Converts the `version` argument to a `%YAML` directive.
 fn version(call: &Call) -> Result<Option<VersionDirective>, Error> {
     let Some(given) = call.data(usize::MAX, "version")?.filter(Value::truthy) else {
         return Ok(None);

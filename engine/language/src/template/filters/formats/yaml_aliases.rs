@@ -26,6 +26,8 @@ pub(super) fn share_repeated(original: &JinjaValue, converted: &mut Value) -> Ha
 }
 
 impl Search {
+    /// Walks a template value and its converted data together. If a list or dictionary was visited
+    /// before, reuses its first conversion and records it as shared.
     fn visit(&mut self, original: &JinjaValue, converted: &mut Value) {
         let (list, dict) =
             (original.downcast_object_ref::<List>(), original.downcast_object_ref::<Dict>());

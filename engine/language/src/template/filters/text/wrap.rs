@@ -30,7 +30,8 @@ pub(super) fn wordwrap(value: &Value, call: &Call) -> Result<Value, Error> {
     limits::checked_join(&lines, &separator).map(Value::from)
 }
 
-/// Other whitespace, such as the no-break space, does not separate words.
+/// Returns true for a space or tab. Other whitespace, such as the no-break space, does not separate
+/// words.
 fn is_blank(c: char) -> bool {
     matches!(c, ' ' | '\t')
 }
@@ -75,7 +76,7 @@ fn chunk_end(line: &[char], start: usize, break_on_hyphens: bool) -> usize {
     line.len()
 }
 
-/// Returns how much of a word that is longer than a line is put into the remaining room.
+/// Returns how much of a word that is longer than a line fits on the current line.
 fn long_word_cut(word: &[char], columns_left: usize, options: &Options) -> usize {
     let hyphen = word[..columns_left]
         .iter()

@@ -14,6 +14,7 @@ use minijinja::{Error, Value as JinjaValue};
 /// be neither.
 const PRIVATE_USE: u32 = 0xe000;
 
+/// Maps each byte to one character, so that string methods can be applied to bytes.
 fn bytes_to_text(bytes: &[u8]) -> String {
     let character = |byte: &u8| {
         char::from_u32(
@@ -23,6 +24,7 @@ fn bytes_to_text(bytes: &[u8]) -> String {
     bytes.iter().filter_map(character).collect()
 }
 
+/// The inverse of `bytes_to_text`.
 fn text_to_bytes(text: &str) -> Vec<u8> {
     text.chars().map(|c| u32::from(c).to_le_bytes()[0]).collect()
 }

@@ -23,7 +23,7 @@ const OPTIONS: &[&str] = &[
     "vault",
 ];
 
-/// The options with which the original signs in if there is no session.
+/// The options with which the Python lookup signs in if there is no session.
 const SIGN_IN_OPTIONS: &[&str] = &["master_password", "vault_password", "username", "secret_key"];
 
 /// Returns the environment variables that authenticate `op` without a session, if there are any.

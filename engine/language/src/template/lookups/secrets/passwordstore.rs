@@ -53,7 +53,7 @@ pub(super) fn entries(request: &Request<'_>) -> Result<Vec<Value>, Error> {
     for term in request.texts() {
         let mut words = term.split_whitespace();
         let name = words.next().ok_or_else(|| template_error("the name of the entry is empty"))?;
-        // As in the original, an option in one term also applies to the terms after it.
+        // As in the Python lookup, an option in one term also applies to the terms after it.
         for word in words {
             let option = word.split_once('=').filter(|(option, _)| TERM_OPTIONS.contains(option));
             let (option, value) = option.ok_or_else(|| {
@@ -126,7 +126,7 @@ fn read_entry(settings: &Settings<'_>, name: &str) -> Result<Option<String>, Err
     } else {
         program.variables.push(("PASSWORD_STORE_DIR", directory.display().to_string()));
     }
-    // Given a directory, `pass show` succeeds and prints a listing, which is no password.
+    // Given a directory, `pass show` succeeds and prints a listing, which is not a password.
     if backend == "pass" && !file.is_file() && is_standard_pass(&program)? {
         // An earlier task may create the entry.
         frame::require_task_started(Some(settings.request.frame))?;

@@ -137,12 +137,13 @@ impl Rewriter<'_> {
             .then(|| format!("_loop{}", start(condition)))
     }
 
-    /// Returns what replaces `for x in` in such a loop.
+    /// Returns what replaces `for x in` in a loop whose condition is evaluated item by item.
     pub(super) fn filtered_loop_start(variable: &str) -> String {
         format!("set {variable} = {FILTERED_LOOP}(")
     }
 
-    /// Rewrites the opening tag of such a loop.
+    /// Rewrites the opening tag of a `{% for … if … %}` loop so that its condition is evaluated
+    /// item by item. `variable` stores the loop's state.
     pub(super) fn filtered_loop(&mut self, f: &ForLoop<'_>, variable: &str) {
         let Some((first, last)) = self.enclosing_tag(start(&f.iter)) else { return };
         let span = |keyword: &str, from: usize| {
@@ -181,7 +182,7 @@ impl Rewriter<'_> {
         self.insert(self.tokens[last].1, 1, 0, format!("{boundary}{}", statements.join(&boundary)));
     }
 
-    /// Rewrites `loop.NAME` in the body of such a loop.
+    /// Rewrites `loop.NAME` in the body of a loop whose condition is evaluated item by item.
     pub(super) fn filtered_loop_attribute(&mut self, e: &Expr<'_>) {
         let (Some(variable), Expr::GetAttr(attribute)) = (self.loop_variable.clone(), e) else {
             return;

@@ -54,6 +54,8 @@ impl Rewriter<'_> {
             .map(|(_, start, end)| *start..*end)
     }
 
+    /// Rewrites a binary operation in the source range `from..to` as a call: `a + b` becomes
+    /// `_add(a, b)`.
     pub(super) fn binary_operator(&mut self, operation: &BinOp<'_>, from: usize, to: usize) {
         let function = match operation.op {
             BinOpKind::Add => ADD,
@@ -81,6 +83,7 @@ impl Rewriter<'_> {
         }
     }
 
+    /// Rewrites `-x` to `_negate(x)`.
     pub(super) fn negation(&mut self, e: &Expr<'_>) {
         self.wrap(NEGATE, start(e), end(e));
         self.replace(start(e)..start(e) + 1, "");

@@ -20,7 +20,8 @@ pub(super) struct Summary {
     pub(super) words: BTreeSet<String>,
 }
 
-/// Returns the summary of a path. A path that cannot be read counts as empty.
+/// Returns the digest and the possible variable names of a file or directory, cached. A path that
+/// cannot be read counts as empty.
 pub(super) fn summary(path: &Path) -> Arc<Summary> {
     if let Some(known) = lock(&SUMMARIES).get(path) {
         return known.clone();
@@ -32,6 +33,7 @@ pub(super) fn summary(path: &Path) -> Arc<Summary> {
     summary
 }
 
+/// Hashes a file or directory tree into `builder`, and collects possible variable names in `words`.
 fn add(path: &Path, depth: usize, builder: &mut IdentityBuilder, words: &mut BTreeSet<String>) {
     if depth > MAX_DEPTH || !confinement::may_read(path) {
         return;

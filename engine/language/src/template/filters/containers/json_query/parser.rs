@@ -229,8 +229,8 @@ impl Parser {
         Ok(Query::Projection(Box::new(source), Box::new(rest)))
     }
 
-    /// Parses the `.name`, `[…]`, `[?…]` and `[]` suffixes of `left`. If `in_projection` a
-    /// projection, stops at `[]`, which flattens the result of the whole projection.
+    /// Parses the `.name`, `[…]`, `[?…]` and `[]` suffixes of `left`. If `in_projection` is true,
+    /// stops at `[]`, which flattens the result of the whole projection.
     fn postfix(&mut self, mut left: Query, in_projection: bool) -> Result<Query, Error> {
         loop {
             if self.consume(".") {

@@ -58,8 +58,8 @@ pub(super) const OPTIONS: &[&str] = &[
 const AUTH_METHODS: [&str; 10] =
     ["token", "userpass", "ldap", "approle", "jwt", "cert", "none", "aws_iam", "azure", "gcp"];
 
-/// Returns an option from the term or call, `ansible_hashi_vault_NAME`, `ANSIBLE_HASHI_VAULT_NAME` or
-/// `ansible.cfg`. The environment variables of Vault's own tools, `fallbacks`, come last.
+/// Returns an option from the term or call, `ansible_hashi_vault_NAME`, `ANSIBLE_HASHI_VAULT_NAME`
+/// or `ansible.cfg`. The environment variables of Vault's own tools, `fallbacks`, come last.
 fn option(settings: &Settings<'_>, name: &str, fallbacks: &[&str]) -> Result<Option<Value>, Error> {
     let variable = format!("ansible_hashi_vault_{name}");
     let env = variable.to_uppercase();
@@ -88,6 +88,7 @@ fn text(settings: &Settings<'_>, name: &str, fallbacks: &[&str]) -> Result<Optio
     Ok(option(settings, name, fallbacks)?.map(|value| value.to_string()))
 }
 
+/// Returns a Vault option converted to `T`, such as a boolean or an integer.
 fn typed<T: FromValue>(settings: &Settings<'_>, name: &str) -> Result<Option<T>, Error> {
     let value = option(settings, name, &[])?.map(|value| T::from_value(&value));
     value.transpose().map_err(|problem| template_error(format!("the option `{name}` {problem}")))

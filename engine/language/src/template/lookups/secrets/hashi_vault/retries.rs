@@ -48,7 +48,7 @@ impl Retries {
         Ok(retries)
     }
 
-    /// Calls `send` until it succeeds or fails for good, and `on_retry` before each repetition.
+    /// Calls `send` until it succeeds or fails permanently, and `on_retry` before each retry.
     pub(super) fn run<T>(
         &self,
         method: &str,
