@@ -336,7 +336,7 @@ impl Reader<'_> {
         for (name, value) in action.args.iter().filter(|(name, _)| name.ends_with("_from")) {
             if value.as_list().is_some() || value.as_map().is_some() {
                 let error = Diagnostic::input(format!(
-                    "`{name}` must name one file, not be {}",
+                    "`{name}` must be a single file name, not {}",
                     kind(value)
                 ))
                 .at(value.place());

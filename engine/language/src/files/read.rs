@@ -75,7 +75,7 @@ pub fn unreadable(path: &Path, error: &io::Error) -> Box<Diagnostic> {
         }
         io::ErrorKind::PermissionDenied => {
             Diagnostic::input(format!("no permission to read `{display_path}`"))
-                .hint("check its owner and mode, and those of the folders above it")
+                .hint("check its owner and mode, and those of its parent directories")
         }
         _ => Diagnostic::input(format!("cannot read `{display_path}`")).note(error.to_string()),
     };
@@ -88,7 +88,7 @@ fn not_found_error(path: &Path) -> Diagnostic {
     let folder = path.parent().filter(|f| !f.as_os_str().is_empty()).unwrap_or(Path::new("."));
     let Ok(entries) = fs::read_dir(folder) else {
         return diagnostic
-            .note(format!("its folder `{}` does not exist or cannot be read", folder.display()));
+            .note(format!("its directory `{}` does not exist or cannot be read", folder.display()));
     };
     let names: Vec<String> =
         entries.flatten().map(|e| e.file_name().to_string_lossy().into_owned()).collect();

@@ -184,6 +184,6 @@ impl Helper {
     fn exit_error(&mut self) -> PluginError {
         let exit_status =
             self.process.wait().map_or_else(|e| e.to_string(), |status| status.to_string());
-        PluginError::NoPython(format!("Python ended ({exit_status})"))
+        PluginError::NoPython(format!("Python exited ({exit_status})"))
     }
 }

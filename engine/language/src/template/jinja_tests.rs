@@ -300,8 +300,8 @@ fn tagged_with(call: &Call) -> Result<bool, Error> {
             frame::Frame::running().is_some_and(|frame| frame.is_user_written(text))
         })),
         other => Err(template_error(format!(
-            "only the tag TrustedAsTemplate is known, not {}",
-            other.unwrap_or("one that is no text")
+            "only the tag TrustedAsTemplate is supported, not {}",
+            other.unwrap_or("a non-string value")
         ))),
     }
 }

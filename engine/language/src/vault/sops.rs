@@ -107,7 +107,7 @@ pub(super) fn decrypt_variables(source: &Source) -> Result<Option<Source>> {
         first_success(built_in, run_sops, prefers_program, &options).map_err(|failure| {
             let place = Place { source: source.clone(), line: 1, column: 1, length: 0 };
             let error =
-                Diagnostic::input(format!("SOPS has encrypted this file, and {}", failure.summary))
+                Diagnostic::input(format!("cannot decrypt this SOPS file: {}", failure.summary))
                     .at(&place);
             let error = failure.notes.into_iter().fold(error, Diagnostic::note);
             Box::new(failure.hint.into_iter().fold(error, Diagnostic::hint))

@@ -122,7 +122,7 @@ impl Reader<'_> {
             let Some(text) = value.as_str() else {
                 self.error(
                     Diagnostic::input(format!(
-                        "`{keyword}` must name a module, not be {}",
+                        "`{keyword}` must be a module name, not {}",
                         kind(value)
                     ))
                     .at(value.place()),
@@ -172,7 +172,7 @@ impl Reader<'_> {
             }
         };
         let Some(module) = first else {
-            self.error(Diagnostic::input(format!("`{word}` names no module")).at(place));
+            self.error(Diagnostic::input(format!("`{word}` needs a module name")).at(place));
             return None;
         };
         let mut locator = WordLocator::new(place, text);

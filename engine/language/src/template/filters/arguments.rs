@@ -123,7 +123,7 @@ pub(crate) fn reject_unknown_keywords(filter: &str, call: &Call) -> Result<(), E
     let valid_hint = if supported.is_empty() {
         "takes no keyword arguments".to_owned()
     } else {
-        format!("has {}", supported.join(", "))
+        format!("accepts {}", supported.join(", "))
     };
     Err(template_error(format!(
         "{filter}() got an unexpected keyword argument '{unknown}': it {valid_hint}"

@@ -93,13 +93,13 @@ pub(crate) fn hash_password(
     let max_length = scheme.salt_length();
     if !salt.bytes().all(|b| b.is_ascii_alphanumeric() || b"./".contains(&b)) {
         return Err(template_error(
-            "Could not hash the secret: a salt has only letters, digits, `.` and `/`",
+            "Could not hash the secret: the salt may contain only letters, digits, `.` and `/`",
         ));
     }
     if salt.len() > max_length || (scheme == Scheme::Bcrypt && salt.len() != max_length) {
         let qualifier = if scheme == Scheme::Bcrypt { "exactly" } else { "at most" };
         return Err(template_error(format!(
-            "Could not hash the secret: the salt must have {qualifier} {max_length} characters, this one has {}",
+            "Could not hash the secret: the salt must have {qualifier} {max_length} characters, but has {}",
             salt.len()
         )));
     }
@@ -140,7 +140,7 @@ pub(crate) fn hash_password(
 fn bcrypt(password: &str, salt: &str, rounds: u32, ident: &str) -> Result<String, Error> {
     if !matches!(ident, "2a" | "2b" | "2y") {
         return Err(template_error(format!(
-            "there is no variant `{ident}` of bcrypt (2a, 2b, 2y)"
+            "unknown bcrypt variant `{ident}`; expected 2a, 2b or 2y"
         )));
     }
     let decoded = BCRYPT.decode(salt).ok().and_then(|bytes| <[u8; 16]>::try_from(bytes).ok());

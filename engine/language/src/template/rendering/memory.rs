@@ -71,7 +71,7 @@ fn report_out_of_memory(size: usize) {
         let mut stderr = std::io::stderr();
         let _ = writeln!(
             stderr,
-            "error: there is not enough memory for this template: it asked for {size} bytes more"
+            "error: there is not enough memory for this template: allocating {size} more bytes failed"
         );
         let _ = writeln!(stderr, "  --> {place}");
         std::process::exit(EXIT_FAILED.into());

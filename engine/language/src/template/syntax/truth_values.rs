@@ -24,7 +24,7 @@ impl Kind {
     /// Returns the type's name for messages, with an article.
     pub fn with_article(self) -> &'static str {
         match self {
-            Kind::Text | Kind::Word => "a text",
+            Kind::Text | Kind::Word => "a string",
             Kind::Number => "a number",
             Kind::List => "a list",
             Kind::Dictionary => "a dictionary",

@@ -64,7 +64,7 @@ fn tokenize(text: &str) -> Result<Vec<Token>, Error> {
             other => {
                 let symbol =
                     PUNCTUATION.iter().find(|m| rest.starts_with(**m)).ok_or_else(|| {
-                        template_error(format!("json_query cannot read `{other}` in {text}"))
+                        template_error(format!("json_query cannot parse `{other}` in {text}"))
                     })?;
                 out.push(Token::Mark(symbol));
                 &rest[symbol.len()..]
@@ -85,7 +85,7 @@ pub(super) fn parse(text: &str) -> Result<Query, Error> {
     let query = parser.pipe()?;
     match parser.tokens.get(parser.cursor) {
         None => Ok(query),
-        Some(token) => Err(template_error(format!("json_query cannot read {text} after {token:?}"))),
+        Some(token) => Err(template_error(format!("json_query cannot parse {text} after {token:?}"))),
     }
 }
 
@@ -189,7 +189,7 @@ impl Parser {
             }
             Token::Mark("[") => self.list(),
             Token::Mark("{") => self.dict(),
-            other => Err(template_error(format!("json_query cannot read {other:?} here"))),
+            other => Err(template_error(format!("json_query cannot parse {other:?} here"))),
         }
     }
 
