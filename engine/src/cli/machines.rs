@@ -6,7 +6,8 @@ use super::rules::{
     EXIT_REJECTED, InventoryRules, disk_deletion_violation, unconfirmed_change_violation,
 };
 use super::setup::options::InventoryOptions;
-use super::setup::session::{Session, read_inventory};
+use super::setup::session::Session;
+use super::setup::inventory::read_inventory;
 use inventory::Inventory;
 use language::diagnostic::{Diagnostic, EXIT_DONE, EXIT_INTERRUPTED, Kind};
 use machines::{Cluster, Instance, Interrupts, Machine, Outcome, Plan, Selection, Store};

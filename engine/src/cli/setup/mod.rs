@@ -1,7 +1,8 @@
-//! Turns a command line into a run: configuration, options, passwords and the session.
+//! Turns a command line into a run: configuration, options, passwords, inventory and the session.
 
 pub(crate) mod config;
 mod config_file;
+pub(crate) mod inventory;
 pub(crate) mod options;
 pub(crate) mod passwords;
 pub(crate) mod playbooks;

@@ -1,6 +1,7 @@
 //! Builds runs from options: configuration, inventory, variables, loader and connections.
 
 use super::config::Config;
+use super::inventory::{check_limit, inventory_sources, read_options};
 use super::options::{ConnectionOptions, InventoryOptions, PlaybookOptions};
 use super::passwords::has_prompted;
 use super::playbooks::{
@@ -9,7 +10,7 @@ use super::playbooks::{
 use super::settings::resolve_settings;
 use super::unsupported;
 use crate::cli::ansible::callbacks::{RunInfo, start_callbacks};
-use inventory::{Inventory, ReadOptions, Unmatched};
+use inventory::Inventory;
 use language::diagnostic::Diagnostic;
 use language::files::project::Project;
 use language::template::{Binding, Templates};
@@ -638,66 +639,6 @@ pub(crate) fn runtime() -> Result<tokio::runtime::Runtime, Vec<Diagnostic>> {
         })
 }
 
-/// Returns the inventory sources from `-i`, or else from `ANSIBLE_INVENTORY` or `ansible.cfg`.
-pub(crate) fn inventory_sources(options: &InventoryOptions, config: &Config) -> Vec<String> {
-    if !options.inventory.is_empty() {
-        return options.inventory.clone();
-    }
-    let Some(text) = config.text("ANSIBLE_INVENTORY", "defaults", "inventory") else {
-        return Vec::new();
-    };
-    text.split(',')
-        .map(str::trim)
-        .filter(|p| !p.is_empty())
-        .map(|p| config.setting_path("ANSIBLE_INVENTORY", p).display().to_string())
-        .collect()
-}
-
-/// Reads only the inventory, for commands without a playbook. Errors in variable files are deferred
-/// to `Inventory::require_variables`.
-pub(crate) fn read_inventory(options: &InventoryOptions) -> Result<Inventory, Vec<Diagnostic>> {
-    read_inventory_with_extra_vars(options, &[])
-}
-
-/// Reads only the inventory, with these `-e` options available to inventory plugins.
-pub(crate) fn read_inventory_with_extra_vars(
-    options: &InventoryOptions,
-    extra: &[String],
-) -> Result<Inventory, Vec<Diagnostic>> {
-    let config = Config::read();
-    let vault = options.vault.open(&config)?;
-    Inventory::read_deferring(
-        &inventory_sources(options, &config),
-        &read_options(options, extra, &config, &vault)?,
-    )
-}
-
-/// Returns the options for reading the inventory: those of the configuration, with the unrendered
-/// extra variables.
-fn read_options(
-    options: &InventoryOptions,
-    extra: &[String],
-    config: &Config,
-    vault: &Arc<Vault>,
-) -> Result<ReadOptions, Vec<Diagnostic>> {
-    let mut known = protocol::value::Map::default();
-    for option in extra {
-        for (name, binding) in extra_vars(option, vault)? {
-            let value = match binding {
-                Binding::Source(node) => node.raw(),
-                Binding::Value(value) => value,
-                Binding::Scope(_) | Binding::Scopes(_) => continue,
-            };
-            known.insert(protocol::value::Value::str(name), value);
-        }
-    }
-    Ok(ReadOptions {
-        extra: Arc::new(known),
-        lenient: options.lenient,
-        ..config.inventory_read_options(vault)
-    })
-}
-
 /// Returns the directory to use as the playbook directory: the option, then the `playbook_dir`
 /// setting, then the current directory.
 pub(crate) fn playbook_directory(option: Option<&Path>) -> PathBuf {
@@ -729,29 +670,4 @@ fn with_configured_tags(playbook: &PlaybookOptions, config: &Config) -> Playbook
         skip_tags: or_configured(&playbook.skip_tags, "ANSIBLE_SKIP_TAGS", "skip"),
         ..playbook.clone()
     }
-}
-
-/// Fails if `--limit` selects no host. Otherwise returns a warning for each part that matches no
-/// host, unless `host_pattern_mismatch` ignores such parts or makes them errors.
-fn check_limit(
-    inventory: &Inventory,
-    limit: Option<&str>,
-) -> Result<Vec<Diagnostic>, Vec<Diagnostic>> {
-    let Some(limit) = limit else { return Ok(Vec::new()) };
-    let hosts = inventory.select(limit).map_err(|e| vec![*e])?;
-    let unmatched = inventory.warnings_for(limit);
-    match inventory.reading.unmatched {
-        Unmatched::Refused if !unmatched.is_empty() => return Err(unmatched),
-        Unmatched::Ignored if !hosts.is_empty() => return Ok(Vec::new()),
-        _ => {}
-    }
-    if hosts.is_empty() {
-        let mut error = Diagnostic::input(format!("`--limit {limit}` matches no host"));
-        for warning in unmatched {
-            error.notes.push(warning.summary.clone());
-            error.hints.extend(warning.hints);
-        }
-        return Err(vec![error]);
-    }
-    Ok(unmatched)
 }
