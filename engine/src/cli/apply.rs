@@ -1,6 +1,8 @@
 //! `engine apply`: plans, asks for confirmation and applies, or applies exactly what a saved plan
 //! contains.
 
+mod signals;
+
 use super::confirm::{self, ask_confirmation, confirm_plan};
 use super::exit::CommandResult;
 use super::machines::{MachineScope, PendingMachineChanges};
@@ -33,6 +35,7 @@ use report::plan::text::Style;
 use report::plan::{html, settled, text};
 use report::resume_hint;
 use run::apply::{HostExit, Prune, Run};
+use signals::handle_signals;
 use std::collections::BTreeSet;
 use std::path::{Path, PathBuf};
 use std::sync::Arc;
@@ -40,7 +43,6 @@ use std::sync::atomic::{AtomicBool, Ordering};
 use terminal::output::{eprint, print};
 use terminal::paint::Paint;
 use terminal::prompt::Terminal;
-use tokio::signal::unix::{SignalKind, signal};
 
 /// Examples that `--help` prints after the options.
 const EXAMPLES: &str = "\
@@ -633,68 +635,6 @@ pub(super) async fn run_apply(
     run.finish_recognising(pending.unwrap_or_default()).await;
     run.close().await;
     outcome.and(access_check)
-}
-
-/// Handles signals during an apply. After the first Ctrl-C, no further task starts. A second one,
-/// or SIGTERM, checks for a lockout, prints the summary and exits the process. The caller must lock
-/// `shutdown_lock` before it ends the run itself, or it could cut that check short.
-async fn handle_signals(
-    run: Arc<Run>,
-    live: Arc<Live>,
-    interrupted: Arc<AtomicBool>,
-    shutdown_lock: Arc<tokio::sync::Mutex<()>>,
-) {
-    let signal_message = tokio::select! {
-        () = wait_for_sigterm() => "Terminated by SIGTERM.\n",
-        () = wait_for_second_ctrl_c(&run, &interrupted) => "",
-    };
-    let _finishing = shutdown_lock.lock().await;
-    run.stop();
-    // A deliberately stopped run must not be resumed by a standby controller. The timeout covers an
-    // unreachable bus.
-    let _ = tokio::time::timeout(std::time::Duration::from_secs(2), run.forget_on_bus()).await;
-    // Hosts keep access changes when the controller goes away, so this is the last chance to undo a
-    // lockout.
-    if run.has_unchecked_access() {
-        eprint("Checking that hosts still accept logins. Interrupt again to skip the check.\n");
-    }
-    let skipped_warning = "The login check was skipped: changes to SSH access stay in place, even if they lock you out.\n";
-    tokio::select! {
-        checked = run.check_access_before_abort() => checked.unwrap_or_else(|lockouts| super::exit::print_errors(&lockouts)),
-        () = wait_for_sigterm() => eprint(skipped_warning),
-        Ok(()) = tokio::signal::ctrl_c() => eprint(skipped_warning),
-    }
-    // The terminal may already be closed.
-    eprint(&format!("{signal_message}{}", final_summary(&run, &live)));
-    // Agents exit when their connections close and terminate their child processes, except for
-    // package managers and similar programs.
-    std::process::exit(EXIT_INTERRUPTED.into());
-}
-
-/// Returns on the second Ctrl-C. The first sets `interrupted` and stops the run from starting new
-/// tasks.
-async fn wait_for_second_ctrl_c(run: &Arc<Run>, interrupted: &AtomicBool) {
-    if tokio::signal::ctrl_c().await.is_err() {
-        return std::future::pending().await;
-    }
-    interrupted.store(true, Ordering::Relaxed);
-    run.stop();
-    let stopped_run = run.clone();
-    tokio::spawn(async move { stopped_run.forget_on_bus().await });
-    eprint(
-        "Interrupted: waiting for running tasks; no new tasks will start. Interrupt again to exit immediately.\n",
-    );
-    if tokio::signal::ctrl_c().await.is_err() {
-        std::future::pending().await
-    }
-}
-
-/// Waits for SIGTERM, which CI systems and service managers use to stop a program.
-async fn wait_for_sigterm() {
-    match signal(SignalKind::terminate()) {
-        Ok(mut signal) => drop(signal.recv().await),
-        Err(_) => std::future::pending().await,
-    }
 }
 
 /// Returns the final summary: what was done, what remains, and how to resume.
