@@ -48,7 +48,7 @@ pub struct RoleInfo {
 pub struct Api {
     /// The server.
     pub server: Server,
-    roots: OnceLock<Result<ApiBaseUrls>>,
+    base_urls: OnceLock<Result<ApiBaseUrls>>,
 }
 
 /// The base URLs of the role and collection APIs.
@@ -61,12 +61,12 @@ struct ApiBaseUrls {
 impl Api {
     /// Creates a client for a server, without contacting it.
     pub fn new(server: Server) -> Api {
-        Api { server, roots: OnceLock::new() }
+        Api { server, base_urls: OnceLock::new() }
     }
 
     /// Returns the base URLs of the server's role and collection APIs, discovered once and cached.
-    fn roots(&self) -> Result<ApiBaseUrls> {
-        self.roots.get_or_init(|| self.discover_base_urls()).clone()
+    fn base_urls(&self) -> Result<ApiBaseUrls> {
+        self.base_urls.get_or_init(|| self.discover_base_urls()).clone()
     }
 
     /// Asks the server for the base URLs of its v1 and v3 APIs. The configured URL may be that of
@@ -111,7 +111,7 @@ impl Api {
     /// collection API.
     fn versions_url(&self, name: &str) -> Result<Option<String>> {
         let (namespace, name) = name.split_once('.').unwrap_or((name, ""));
-        Ok(self.roots()?.collections.map(|root| {
+        Ok(self.base_urls()?.collections.map(|root| {
             format!("{root}collections/{}/{}/versions/", escaped(namespace), escaped(name))
         }))
     }
@@ -232,7 +232,7 @@ impl Api {
     /// # Errors
     /// Fails if the version does not exist, the request fails or the response is malformed.
     pub fn role(&self, name: &str, requested_version: Option<&str>) -> Result<Option<RoleInfo>> {
-        let Some(root) = self.roots()?.roles else { return Ok(None) };
+        let Some(root) = self.base_urls()?.roles else { return Ok(None) };
         let (owner, role_name) = name.split_once('.').unwrap_or(("", name));
         let url =
             format!("{root}roles/?owner__username={}&name={}", escaped(owner), escaped(role_name));
@@ -286,15 +286,15 @@ impl Api {
                 escaped(part("github_repo")?)
             ))
         };
-        let address = source
+        let archive_url = source
             .and_then(|(_, source)| source.as_ref())
             .and_then(|source| resolve_http_url(&url, source));
-        let address = address.or_else(repository).ok_or_else(|| {
+        let archive_url = archive_url.or_else(repository).ok_or_else(|| {
             Box::new(
                 self.unexpected_response(&url, "the role has no `github_user` and `github_repo`"),
             )
         })?;
-        Ok(Some(RoleInfo { version, url: address }))
+        Ok(Some(RoleInfo { version, url: archive_url }))
     }
 }
 
@@ -306,7 +306,7 @@ impl Api {
     /// # Errors
     /// Fails if the server rejects the upload.
     pub fn publish(&self, file: &str, bytes: &[u8]) -> Result<Option<String>> {
-        let root = self.roots()?.collections.ok_or_else(|| {
+        let root = self.base_urls()?.collections.ok_or_else(|| {
             Box::new(self.unexpected_response(&self.server.url, "it has no API for collections"))
         })?;
         let url = format!("{root}artifacts/collections/");
@@ -344,7 +344,7 @@ impl Api {
     /// collection.
     ///
     /// # Errors
-    /// Fails if the import fails or is cancelled, or if the timeout `timeout` expires.
+    /// Fails if the import fails or is cancelled, or if `timeout` expires.
     pub fn wait_for(&self, task: &str, timeout: Option<Duration>) -> Result<()> {
         let started = Instant::now();
         let mut pause = Duration::from_millis(100);
@@ -366,7 +366,7 @@ impl Api {
                     return Err(Box::new(
                         server_messages
                             .take(20)
-                            .fold(error, |error, server_messages| error.note(server_messages)),
+                            .fold(error, |error, message| error.note(message)),
                     ));
                 }
                 _ if timeout.is_some_and(|timeout| started.elapsed() > timeout) => {

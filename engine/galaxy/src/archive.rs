@@ -70,9 +70,9 @@ impl Tree {
         walk(bytes, &mut |path, member| {
             let entry = match member {
                 Member::Link(target) => Entry::Link(target),
-                Member::HardLink(other) => tree
+                Member::HardLink(link_target) => tree
                     .entries
-                    .get(&other)
+                    .get(&link_target)
                     .cloned()
                     .ok_or_else(|| entry_error(path, "is a link to a missing file"))?,
                 Member::File(content, is_executable) if is_metadata(path) => {
@@ -181,14 +181,14 @@ impl Tree {
                         0o644
                     }))?;
                 }
-                Member::HardLink(other) => copies.push((relative_path.to_owned(), other)),
+                Member::HardLink(link_target) => copies.push((relative_path.to_owned(), link_target)),
                 Member::Link(_) => {}
             }
             Ok(())
         })
         .map_err(|error| error.to_string())?;
-        for (path, other) in copies {
-            let from = other
+        for (path, link_target) in copies {
+            let from = link_target
                 .strip_prefix(&self.root)
                 .ok_or_else(|| format!("`{path}` is a link to a file outside"))?;
             let target = folder.join(&path);
@@ -268,7 +268,7 @@ fn entry_error(path: &str, why: &str) -> io::Error {
 /// that escape the archive, on devices, and if a size limit is exceeded.
 fn walk(bytes: &[u8], visit: &mut dyn FnMut(&str, Member<'_>) -> io::Result<()>) -> io::Result<()> {
     let mut archive =
-        tar::Archive::new(SizeLimitedReader { from: decompressing_reader(bytes)?, left: UNPACKED });
+        tar::Archive::new(SizeLimitedReader { inner: decompressing_reader(bytes)?, remaining_bytes: UNPACKED });
     let mut links: HashSet<String> = HashSet::new();
     for (number, member) in archive.entries()?.enumerate() {
         let mut member = member.map_err(|error| match number {
@@ -392,16 +392,16 @@ impl Drop for Bzip2Process {
 
 /// A reader that fails once a size limit is exceeded.
 struct SizeLimitedReader<R> {
-    from: R,
-    left: u64,
+    inner: R,
+    remaining_bytes: u64,
 }
 
 impl<R: Read> Read for SizeLimitedReader<R> {
     fn read(&mut self, buffer: &mut [u8]) -> io::Result<usize> {
-        let length = self.from.read(buffer)?;
+        let length = self.inner.read(buffer)?;
         let limit_error =
             || io::Error::other(format!("it unpacks to more than {} GiB", UNPACKED >> 30));
-        self.left = self.left.checked_sub(length as u64).ok_or_else(limit_error)?;
+        self.remaining_bytes = self.remaining_bytes.checked_sub(length as u64).ok_or_else(limit_error)?;
         Ok(length)
     }
 }

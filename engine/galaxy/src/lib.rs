@@ -139,7 +139,7 @@ impl Installer<'_> {
                 missing.push(package);
             }
         }
-        let loaded = parallel_map(&missing, |package| self.content(package, &required));
+        let loaded = parallel_map(&missing, |package| self.load_content(package, &required));
         for (package, loaded) in missing.into_iter().zip(loaded) {
             let loaded = loaded?;
             if package.locked.content.is_some() && package.locked.content != loaded.locked.content {
@@ -169,7 +169,7 @@ impl Installer<'_> {
     }
 
     /// Returns a package's content from the cache, or else from its source.
-    fn content(&self, package: &Package, required: &[Requirement]) -> Result<Package> {
+    fn load_content(&self, package: &Package, required: &[Requirement]) -> Result<Package> {
         let locked = &package.locked;
         let read = if package.kind == Kind::Role { Package::role } else { Package::collection };
         if let Some(digest) = &locked.content
@@ -209,7 +209,7 @@ impl Installer<'_> {
             Some(found) => found.clone(),
             None => self.fetch_locked_release(locked)?,
         };
-        self.archive(package, &release, &api)
+        self.fetch_verified_archive(package, &release, &api)
     }
 
     /// Returns the first configured Galaxy server.
@@ -238,7 +238,7 @@ impl Installer<'_> {
 
     /// Downloads a collection's archive unless it is cached, and verifies it against the digests
     /// from the server and the lock file.
-    fn archive(&self, package: &Package, release: &Release, api: &Api) -> Result<Package> {
+    fn fetch_verified_archive(&self, package: &Package, release: &Release, api: &Api) -> Result<Package> {
         let digest = format!("sha256:{}", release.sha256);
         let checksum_error = |checksum_source: &str| {
             let error = Diagnostic::input(format!(
@@ -267,8 +267,8 @@ impl Installer<'_> {
         if let (Some(policy), Some(content)) = (&self.signatures, &verified.content) {
             let mut signatures: Vec<Vec<u8>> =
                 release.signatures.iter().map(|text| text.clone().into_bytes()).collect();
-            for address in &package.signatures {
-                signatures.push(servers::read_anywhere(address, &api.server)?);
+            for signature_url in &package.signatures {
+                signatures.push(servers::read_anywhere(signature_url, &api.server)?);
             }
             policy.check(
                 &verified.locked.name,

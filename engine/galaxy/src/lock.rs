@@ -57,7 +57,7 @@ pub fn read_python_packages(path: &Path) -> Result<Vec<Wheel>> {
     };
     let section: PythonSection = serde_yaml::from_str(text.trim_start_matches('\u{feff}'))
         .map_err(|error| invalid(error.to_string()))?;
-    if let Some(wheel) = section.python.iter().find(|wheel| !wheel.has_plain_names()) {
+    if let Some(wheel) = section.python.iter().find(|wheel| !wheel.has_safe_names()) {
         return Err(invalid(format!("`{}` is not a valid wheel of `{}`", wheel.file, wheel.name)));
     }
     Ok(section.python)

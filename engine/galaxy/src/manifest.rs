@@ -69,6 +69,7 @@ impl Collection {
     }
 }
 
+/// Deserialises a list of strings, a single string or null as a list.
 fn one_or_many<'de, D: serde::Deserializer<'de>>(deserializer: D) -> Result<Vec<String>, D::Error> {
     #[derive(Deserialize)]
     #[serde(untagged)]
@@ -79,7 +80,7 @@ fn one_or_many<'de, D: serde::Deserializer<'de>>(deserializer: D) -> Result<Vec<
     }
     Ok(match OneOrMany::deserialize(deserializer)? {
         OneOrMany::Many(many) => many,
-        OneOrMany::One(one) => vec![one],
+        OneOrMany::One(item) => vec![item],
         OneOrMany::None(()) => Vec::new(),
     })
 }
@@ -136,10 +137,10 @@ pub fn check(tree: &mut Tree) -> Result<Collection, String> {
         // a directory.
         let found = tree.entries.remove_entry(&listed.name);
         match (found, listed.chksum_sha256.filter(|_| listed.ftype == "file")) {
-            (Some((name, Entry::File(digest, is_program))), Some(expected))
+            (Some((name, Entry::File(digest, is_executable))), Some(expected))
                 if digest == expected.to_lowercase() =>
             {
-                entries.insert(name, Entry::File(digest, is_program));
+                entries.insert(name, Entry::File(digest, is_executable));
             }
             // The link's target is listed separately with its own digest.
             (Some((name, link @ Entry::Link(_))), _) => drop(entries.insert(name, link)),

@@ -54,7 +54,7 @@ pub enum Outcome {
 struct Info {
     #[serde(skip_serializing_if = "Option::is_none")]
     install_date: Option<String>,
-    #[serde(deserialize_with = "any_text")]
+    #[serde(deserialize_with = "deserialize_string_or_number")]
     version: Option<String>,
     #[serde(skip_serializing_if = "Option::is_none")]
     archive: Option<String>,
@@ -64,7 +64,7 @@ struct Info {
 
 /// Deserialises a string or number as a string, because unquoted versions may parse as numbers.
 /// Anything else becomes `None`.
-fn any_text<'de, D: serde::Deserializer<'de>>(deserializer: D) -> Result<Option<String>, D::Error> {
+fn deserialize_string_or_number<'de, D: serde::Deserializer<'de>>(deserializer: D) -> Result<Option<String>, D::Error> {
     Ok(match Option::<serde_yaml::Value>::deserialize(deserializer)? {
         Some(serde_yaml::Value::String(text)) => Some(text),
         Some(serde_yaml::Value::Number(number)) => Some(number.to_string()),

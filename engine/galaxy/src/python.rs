@@ -87,7 +87,7 @@ impl Wheel {
     }
 
     /// Returns true if the names are safe to use in paths and URLs.
-    pub(crate) fn has_plain_names(&self) -> bool {
+    pub(crate) fn has_safe_names(&self) -> bool {
         [&self.name, &self.file].iter().all(|name| {
             name.starts_with(|c: char| c.is_ascii_alphanumeric())
                 && name.chars().all(|c| c.is_ascii_alphanumeric() || "._-+".contains(c))
@@ -101,6 +101,7 @@ pub fn is_installed(wheels: &[Wheel], target: &Path) -> bool {
         .is_ok_and(|text| text == record(wheels))
 }
 
+/// Returns the content of the `RECORD` file: one line per wheel, with its digest and file name.
 fn record(wheels: &[Wheel]) -> String {
     wheels.iter().map(|wheel| format!("{} {}\n", wheel.archive, wheel.file)).collect()
 }
@@ -212,6 +213,6 @@ mod tests {
         let wheels = Wheel::defaults();
         assert_eq!(wheels[0].version, language::ANSIBLE_CORE_VERSION);
         assert_eq!(wheels[0].file, format!("ansible_core-{}-py3-none-any.whl", wheels[0].version));
-        assert!(wheels.iter().all(Wheel::has_plain_names));
+        assert!(wheels.iter().all(Wheel::has_safe_names));
     }
 }

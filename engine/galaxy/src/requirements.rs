@@ -161,6 +161,7 @@ pub fn read(path: &Path) -> Result<(Vec<Requirement>, Vec<Diagnostic>)> {
     Ok((requirements, warnings.into_inner()))
 }
 
+/// Parses a requirements file. `depth` is the number of `include` entries that led to it.
 fn parse(
     path: &Path,
     bytes: Vec<u8>,
@@ -260,8 +261,8 @@ pub fn of_role(role: &str, file: &str, bytes: &[u8]) -> Result<Vec<Requirement>>
 ///
 /// # Errors
 /// Fails if the argument is none of these.
-pub fn of_word(kind: Kind, word: &str) -> Result<Requirement> {
-    let node = Node::new(Place::nowhere("command line"), Data::Str(word.into()));
+pub fn of_word(kind: Kind, argument: &str) -> Result<Requirement> {
+    let node = Node::new(Place::nowhere("command line"), Data::Str(argument.into()));
     let warnings = RefCell::default();
     let file = File { path: Path::new(""), depth: MAX_INCLUDE_DEPTH, warnings: &warnings };
     let mut requirement =
@@ -440,19 +441,19 @@ impl File<'_> {
         let source_is_location =
             kind.as_deref().is_some_and(|kind| kind != "galaxy") && is_collection_name(&name);
         let (mut collection_name, name) = match source.clone().filter(|_| source_is_location) {
-            Some(address) => (Some(name), address),
+            Some(location) => (Some(name), location),
             None => (None, name),
         };
         let kind = kind.as_deref().unwrap_or_else(|| guess_type(&name));
-        let mut git = |address: &str| {
-            let address = address.strip_prefix("git+").unwrap_or(address);
-            let (address, inline_version) =
-                address.split_once(',').map_or((address, None), |(address, inline_version)| {
-                    (address, Some(inline_version.to_owned()))
+        let mut git = |location: &str| {
+            let location = location.strip_prefix("git+").unwrap_or(location);
+            let (location, inline_version) =
+                location.split_once(',').map_or((location, None), |(location, inline_version)| {
+                    (location, Some(inline_version.to_owned()))
                 });
-            let (url, folder) = address
+            let (url, folder) = location
                 .split_once('#')
-                .map_or((address, None), |(url, folder)| (url, Some(folder)));
+                .map_or((location, None), |(url, folder)| (url, Some(folder)));
             version = inline_version
                 .or(version.take())
                 .filter(|version| !matches!(version.as_str(), "" | "*"));
@@ -567,7 +568,7 @@ fn name_from_source(src: &str) -> String {
 pub fn is_collection_name(name: &str) -> bool {
     let is_identifier = |part: &str| {
         part.starts_with(|first: char| first.is_ascii_alphabetic() || first == '_')
-            && part.chars().all(|letter| letter.is_ascii_alphanumeric() || letter == '_')
+            && part.chars().all(|character| character.is_ascii_alphanumeric() || character == '_')
     };
     name.split('.').count() == 2 && name.split('.').all(is_identifier)
 }
@@ -577,7 +578,7 @@ pub fn is_collection_name(name: &str) -> bool {
 pub fn is_folder_name(name: &str) -> bool {
     !name.starts_with(['.', '-'])
         && !name.is_empty()
-        && name.chars().all(|letter| letter.is_alphanumeric() || "._- ".contains(letter))
+        && name.chars().all(|character| character.is_alphanumeric() || "._- ".contains(character))
 }
 
 /// Expands a leading `~/` to `$HOME`.
@@ -608,7 +609,7 @@ fn number_as_written(node: &Node) -> Option<String> {
     let rest: String = line
         .chars()
         .skip(place.column.checked_sub(1)? as usize)
-        .take_while(|letter| letter.is_ascii_digit() || *letter == '.')
+        .take_while(|character| character.is_ascii_digit() || *character == '.')
         .collect();
     rest.parse::<f64>().ok().map(|_| rest)
 }

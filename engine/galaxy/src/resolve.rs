@@ -28,8 +28,8 @@ impl Installer<'_> {
         }
         let (collections, roles): (Vec<_>, Vec<_>) =
             required.iter().cloned().partition(|requirement| requirement.kind == Kind::Collection);
-        let mut packages = self.collections(&collections)?;
-        packages.extend(self.roles(roles)?);
+        let mut packages = self.resolve_collections(&collections)?;
+        packages.extend(self.resolve_roles(roles)?);
         Ok(packages)
     }
 
@@ -43,7 +43,7 @@ impl Installer<'_> {
 
     /// Resolves the required collections and their dependencies to exact versions. Fetches those
     /// that do not come from Galaxy, to read their dependencies.
-    fn collections(&self, required: &[Requirement]) -> Result<Vec<Package>> {
+    fn resolve_collections(&self, required: &[Requirement]) -> Result<Vec<Package>> {
         let (on_galaxy, by_location): (Vec<_>, Vec<_>) = required
             .iter()
             .partition(|requirement| matches!(requirement.origin, Origin::Galaxy(..)));
@@ -94,7 +94,7 @@ impl Installer<'_> {
                 Choice { version, dependencies: BTreeMap::new(), release: None },
             );
         }
-        let preferred = self.preferred()?;
+        let preferred = self.preferred_versions()?;
         let source = |name: &str| -> Result<Vec<Arc<Api>>> {
             let configured_source =
                 on_galaxy.iter().find_map(|requirement| match &requirement.origin {
@@ -176,7 +176,7 @@ impl Installer<'_> {
 
     /// Returns the collection versions that the solver should keep if possible: the locked versions
     /// or else, with `keeps_installed`, the installed ones. Empty when upgrading.
-    fn preferred(&self) -> Result<Vec<Locked>> {
+    fn preferred_versions(&self) -> Result<Vec<Locked>> {
         if self.upgrade {
             return Ok(Vec::new());
         }
@@ -244,12 +244,12 @@ impl Installer<'_> {
 
     /// Resolves and fetches roles and their dependencies, breadth first. If a role is required in
     /// several versions, uses the first and warns.
-    fn roles(&self, required: Vec<Requirement>) -> Result<Vec<Package>> {
+    fn resolve_roles(&self, required: Vec<Requirement>) -> Result<Vec<Package>> {
         let mut packages: Vec<Package> = Vec::new();
         let mut seen: BTreeMap<String, Requirement> = BTreeMap::new();
         let mut current_level = required;
         while !current_level.is_empty() {
-            let mut unseen = Vec::new();
+            let mut new_requirements = Vec::new();
             for requirement in current_level {
                 let name = requirement.name.clone().unwrap_or_default();
                 match seen.get(&name) {
@@ -277,12 +277,12 @@ impl Installer<'_> {
                     Some(_) => {}
                     None => {
                         seen.insert(name, requirement.clone());
-                        unseen.push(requirement);
+                        new_requirements.push(requirement);
                     }
                 }
             }
-            let fetched = parallel_map(&unseen, |requirement| {
-                self.role(requirement).map_err(|error| add_requirement_context(*error, requirement))
+            let fetched = parallel_map(&new_requirements, |requirement| {
+                self.resolve_role(requirement).map_err(|error| add_requirement_context(*error, requirement))
             });
             current_level = Vec::new();
             for found in fetched {
@@ -301,7 +301,7 @@ impl Installer<'_> {
 
     /// Resolves one role: from the lock file (with its dependencies), from the installed copy if it
     /// can be kept, or else by downloading it.
-    fn role(&self, requirement: &Requirement) -> Result<Vec<Package>> {
+    fn resolve_role(&self, requirement: &Requirement) -> Result<Vec<Package>> {
         if let Some(locked) = self.locked_with_dependencies(requirement) {
             return Ok(locked);
         }

@@ -139,11 +139,11 @@ pub fn configured(setting: Setting<'_>, options: &Options) -> Result<Vec<Server>
             (Some(user), ..) => {
                 Login::Password(user, server_setting("password").unwrap_or_default())
             }
-            (_, Some(at), Some(secret), _) => {
+            (_, Some(auth_url), Some(secret), _) => {
                 grant = Grant::ClientCredentials;
-                Login::Exchanged(at, client_id, secret)
+                Login::Exchanged(auth_url, client_id, secret)
             }
-            (_, Some(at), _, Some(token)) => Login::Exchanged(at, client_id, token),
+            (_, Some(auth_url), _, Some(token)) => Login::Exchanged(auth_url, client_id, token),
             (_, _, _, Some(token)) => Login::Token(token),
             (_, None, Some(_), _) => {
                 let error = Diagnostic::input(format!(
@@ -167,7 +167,7 @@ pub fn configured(setting: Setting<'_>, options: &Options) -> Result<Vec<Server>
         |url: &str| Server::new(url, url, token(), !ignore_certs, Duration::from_secs(timeout));
     match &options.server {
         Some(requested) => match servers.iter().position(|server| server.is(requested)) {
-            Some(at) => Ok(vec![servers.swap_remove(at)]),
+            Some(index) => Ok(vec![servers.swap_remove(index)]),
             None if requested.contains("://") => Ok(vec![standalone_server(requested)]),
             None => {
                 let error = Diagnostic::new(
@@ -459,17 +459,17 @@ pub fn escaped(value: &str) -> String {
 ///
 /// # Errors
 /// Fails if the signature does not exist or the server cannot be reached.
-pub fn read_anywhere(address: &str, server: &Server) -> Result<Vec<u8>> {
+pub fn read_anywhere(location: &str, server: &Server) -> Result<Vec<u8>> {
     if let Some(path) =
-        address.strip_prefix("file://").or((!address.contains("://")).then_some(address))
+        location.strip_prefix("file://").or((!location.contains("://")).then_some(location))
     {
         let path = Path::new(path);
         return std::fs::read(path).map_err(|error| language::files::unreadable(path, &error));
     }
-    let response = server.ask(Request { limit: MAX_RESPONSE_BYTES, ..server.request(address)? })?;
+    let response = server.ask(Request { limit: MAX_RESPONSE_BYTES, ..server.request(location)? })?;
     if response.status == Some(200) {
         Ok(response.body.into_vec())
     } else {
-        Err(Box::new(server.http_error(address, &response)))
+        Err(Box::new(server.http_error(location, &response)))
     }
 }

@@ -179,7 +179,7 @@ impl<'a> Solver<'a> {
         }
         if tried.is_empty() {
             let available =
-                self.list(&name)?.map(|(_, versions)| versions.to_vec()).unwrap_or_default();
+                self.available_versions(&name)?.map(|(_, versions)| versions.to_vec()).unwrap_or_default();
             let error = self.conflict_error(&name, constraints, &available);
             lock(&self.conflict).get_or_insert(error);
         }
@@ -287,17 +287,17 @@ impl<'a> Solver<'a> {
             return Ok(if is_available { vec![exact.clone()] } else { Vec::new() });
         }
         if !use_version_list {
-            let preferred_entry = self
+            let preferred = self
                 .preferred(name)
-                .and_then(|preferred_entry| version::parse(preferred_entry.version.as_deref()?));
-            return Ok(preferred_entry
-                .filter(|preferred_entry| {
-                    ranges.iter().all(|range| range.allows(preferred_entry, true))
+                .and_then(|preferred| version::parse(preferred.version.as_deref()?));
+            return Ok(preferred
+                .filter(|preferred| {
+                    ranges.iter().all(|range| range.allows(preferred, true))
                 })
                 .into_iter()
                 .collect());
         }
-        let list = self.list(name)?.map(|(_, versions)| versions.to_vec()).unwrap_or_default();
+        let list = self.available_versions(name)?.map(|(_, versions)| versions.to_vec()).unwrap_or_default();
         Ok(list.into_iter().filter(satisfies_all).collect())
     }
 
@@ -330,7 +330,7 @@ impl<'a> Solver<'a> {
     /// Returns the versions on the first server that has the collection, newest first. Later
     /// servers are ignored to prevent dependency confusion, in which someone publishes a private
     /// name elsewhere with a higher version.
-    fn list(&self, name: &str) -> Result<Option<ServerVersions>> {
+    fn available_versions(&self, name: &str) -> Result<Option<ServerVersions>> {
         if let Some(cached) = lock(&self.lists).get(name) {
             return cached.clone();
         }

@@ -105,6 +105,8 @@ pub(crate) fn wait_for_login(
     ))
 }
 
+/// Makes one SSH login attempt and returns true if it succeeds. Kills `ssh` at the deadline or
+/// after an interrupt.
 fn try_login(instance: &Instance, connect_timeout: &str, deadline: Instant) -> Result<bool> {
     let log = instance.directory.join(LOGIN_LOG);
     let mut command = instance.ssh_command(&["BatchMode=yes", connect_timeout]);

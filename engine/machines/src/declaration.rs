@@ -264,6 +264,7 @@ fn is_valid_name(name: &str) -> bool {
         && !["localhost", "all", "ungrouped"].contains(&name)
 }
 
+/// Returns the built-in image with this name, and the name that plans compare.
 fn preset(name: &str, node: &Node, arch: Arch) -> Result<(String, Image)> {
     let image = presets::image(name, arch).ok_or_else(|| {
         let error = Diagnostic::input(format!("unknown image preset `{name}`"))
@@ -322,6 +323,7 @@ fn invalid_error(node: &Node, summary: impl Into<String>) -> Box<Diagnostic> {
     Box::new(Diagnostic::input(summary).at(node.place()))
 }
 
+/// Fails unless `node` is a dictionary with only `known` keys. `owner` names it in errors.
 fn check_keys(node: &Node, owner: &str, known: &[&str]) -> Result<()> {
     let pairs = node
         .as_map()

@@ -1,6 +1,6 @@
 //! Downloads images and checksum files.
 
-use crate::error::system;
+use crate::error::system_error;
 use crate::progress::Progress;
 use crate::spec::MIB;
 use crate::{interrupt, resources};
@@ -24,18 +24,19 @@ fn request(url: &str) -> Request {
     Request { agent: "engine".to_owned(), use_netrc: true, ..Request::get(url) }
 }
 
-fn failure(url: &str, why: impl Into<String>) -> Box<Diagnostic> {
-    Box::new(system(format!("cannot download {}", without_password(url))).note(why))
+fn download_error(url: &str, why: impl Into<String>) -> Box<Diagnostic> {
+    Box::new(system_error(format!("cannot download {}", without_password(url))).note(why))
 }
 
 fn unexpected_status_error(url: &str, response: &Response) -> Box<Diagnostic> {
     let status = response.status.unwrap_or_default();
-    failure(url, format!("the server responded with {status} {}", response.reason))
+    download_error(url, format!("the server responded with {status} {}", response.reason))
 }
 
+/// Downloads a small text file, such as a list of checksums.
 pub(crate) fn text(url: &str) -> Result<String> {
     let response = http::ask(&Request { limit: MAX_TEXT_BYTES, ..request(url) })
-        .map_err(|error| failure(url, error.to_string()))?;
+        .map_err(|error| download_error(url, error.to_string()))?;
     if response.status != Some(200) {
         return Err(unexpected_status_error(url, &response));
     }
@@ -69,13 +70,13 @@ pub(crate) fn image(
                 .header("content-range")
                 .and_then(|range| total_bytes(&range, received))
                 .filter(|_| length > 0)
-                .ok_or_else(|| failure(url, "the server sent a range that was not requested"))?,
+                .ok_or_else(|| download_error(url, "the server sent a range that was not requested"))?,
             _ => return Err(unexpected_status_error(url, &response)),
         };
         if received == 0 {
             resources::check_disk(directory, total)?;
         }
-        file.write_all(&response.body).map_err(|error| failure(url, error.to_string()))?;
+        file.write_all(&response.body).map_err(|error| download_error(url, error.to_string()))?;
         received += length;
         if received >= total {
             return Ok(());
@@ -93,7 +94,7 @@ fn send_with_retries(request: &Request) -> Result<Response> {
                 return Ok(response);
             }
             Err(error) if attempt == ATTEMPTS => {
-                return Err(failure(&request.url, error.to_string()));
+                return Err(download_error(&request.url, error.to_string()));
             }
             _ => std::thread::sleep(RETRY_DELAY),
         }

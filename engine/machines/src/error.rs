@@ -5,14 +5,14 @@ use std::path::Path;
 use std::process::{Command, Stdio};
 
 /// Returns an error about a problem on the controller.
-pub(crate) fn system(summary: impl Into<String>) -> Diagnostic {
+pub(crate) fn system_error(summary: impl Into<String>) -> Diagnostic {
     Diagnostic::new(Kind::System, summary)
 }
 
 /// Returns a `map_err` function that reports "cannot `verb` `path`".
 pub(crate) fn cannot(verb: &str, path: &Path) -> impl FnOnce(std::io::Error) -> Box<Diagnostic> {
     move |error| {
-        Box::new(system(format!("cannot {verb} `{}`", path.display())).note(error.to_string()))
+        Box::new(system_error(format!("cannot {verb} `{}`", path.display())).note(error.to_string()))
     }
 }
 
@@ -22,7 +22,7 @@ pub(crate) fn output_of(command: &mut Command) -> Result<String> {
     let program = Path::new(command.get_program()).to_owned();
     let output = command.stdin(Stdio::null()).output().map_err(cannot("run", &program))?;
     if !output.status.success() {
-        let error = system(format!("`{}` failed ({})", program.display(), output.status));
+        let error = system_error(format!("`{}` failed ({})", program.display(), output.status));
         return Err(Box::new(error.note(String::from_utf8_lossy(&output.stderr).trim())));
     }
     Ok(String::from_utf8_lossy(&output.stdout).into_owned())

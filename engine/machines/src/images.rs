@@ -1,7 +1,7 @@
 //! The image cache. A file is named after its digest, and gets that name only once it is verified.
 
 use crate::disks::Header;
-use crate::error::{cannot, system};
+use crate::error::{cannot, system_error};
 use crate::progress::Progress;
 use crate::state::{create_private_directory, write_private};
 use crate::{download, interrupt, resources};
@@ -84,7 +84,7 @@ impl Cache {
     pub(crate) fn of_user() -> Result<Cache> {
         let base = language::files::user_cache_dir().ok_or_else(|| {
             Box::new(
-                system("there is no directory for images").hint("set `HOME` or `XDG_CACHE_HOME`"),
+                system_error("there is no directory for images").hint("set `HOME` or `XDG_CACHE_HOME`"),
             )
         })?;
         Ok(Cache { directory: base.join("images") })
@@ -127,6 +127,7 @@ impl Cache {
         self.directory.join(format!("{}-{digest}", image.algorithm))
     }
 
+    /// Returns the path of the cached image with this digest, fetching and verifying it if needed.
     fn get_by_digest(&self, image: &Image, digest: &str, progress: &Progress) -> Result<PathBuf> {
         let path = self.path(image, digest);
         if path.is_file() {

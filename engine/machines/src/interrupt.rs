@@ -1,6 +1,6 @@
 //! Defers Ctrl-C, SIGTERM and SIGHUP, so that an interrupted command can clean up its machines.
 
-use crate::error::system;
+use crate::error::system_error;
 use language::diagnostic::Result;
 use std::sync::atomic::{AtomicBool, Ordering};
 
@@ -58,5 +58,5 @@ impl Drop for Interrupts {
 
 /// Fails if a signal was received, to abandon the current step.
 pub(crate) fn check() -> Result<()> {
-    if Interrupts::received() { Err(Box::new(system("interrupted"))) } else { Ok(()) }
+    if Interrupts::received() { Err(Box::new(system_error("interrupted"))) } else { Ok(()) }
 }

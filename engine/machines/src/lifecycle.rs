@@ -1,7 +1,7 @@
 //! Applies plans and stops machines.
 
 use crate::declaration::{Cluster, Machine};
-use crate::error::system;
+use crate::error::system_error;
 use crate::images::{Cache, Image};
 use crate::interrupt::{self, Interrupts};
 use crate::plan::{Action, Plan, Selection};
@@ -47,7 +47,7 @@ impl Plan<'_> {
         let _interrupts = Interrupts::defer();
         let lock = self.store.lock()?;
         if self.compare()? != self.changes {
-            let error = system("the machines have changed since the plan was shown");
+            let error = system_error("the machines have changed since the plan was shown");
             return Err(vec![error.note("nothing was changed").hint("run the command again")]);
         }
         let mut run = Run {
@@ -86,6 +86,8 @@ struct Run<'a> {
 }
 
 impl<'a> Run<'a> {
+    /// Checks the prerequisites, removes or shuts down machines as planned, then boots the planned
+    /// machines and waits until they accept logins.
     fn execute(&mut self) -> Result<(), Vec<Diagnostic>> {
         let plan = self.plan;
         let declared = plan.cluster().into_iter().flat_map(|cluster| &cluster.machines);
@@ -107,6 +109,8 @@ impl<'a> Run<'a> {
         self.wait()
     }
 
+    /// Fails unless there are enough memory, disk space and ports for the machines to boot. Memory
+    /// and ports that the plan frees are treated as available.
     fn check_resources(&self, to_boot: &[(Action, &Machine)]) -> Result<()> {
         let (mut freed_bytes, mut freed_ports) = (0, Vec::new());
         for instance in self.plan.store.instances()? {
@@ -159,6 +163,7 @@ impl<'a> Run<'a> {
         Ok(path)
     }
 
+    /// Returns the planned action for an existing machine, if there is one.
     fn action(&self, instance: &Instance) -> Option<Action> {
         let change = self.plan.changes.iter().find(|change| change.name == instance.name());
         change.map(|change| change.action)
@@ -168,7 +173,7 @@ impl<'a> Run<'a> {
         let found =
             self.plan.store.instances()?.into_iter().find(|instance| instance.name() == name);
         found.ok_or_else(|| {
-            Box::new(system(format!("machine `{name}` was deleted by another program")))
+            Box::new(system_error(format!("machine `{name}` was deleted by another program")))
         })
     }
 
@@ -192,6 +197,8 @@ impl<'a> Run<'a> {
         Ok(())
     }
 
+    /// Creates and boots a machine as `action` requires, and connects it to the private network.
+    /// Does not wait for the boot to finish.
     fn start(&mut self, action: Action, machine: &'a Machine, cluster: &Cluster) -> Result<()> {
         self.progress.status(&format!("starting {}", machine.name));
         let mut instance = if action.creates_disks() {
@@ -252,6 +259,7 @@ impl<'a> Run<'a> {
         if errors.is_empty() { Ok(()) } else { Err(errors) }
     }
 
+    /// Waits until a machine accepts a login, and records that it is ready.
     fn wait_for(&self, machine: &Machine) -> Result<()> {
         let mut instance = self.instance(&machine.name)?;
         let emulator = self.emulators.get(&machine.spec.arch);
@@ -331,7 +339,7 @@ fn shut_down(mut running: Vec<Instance>, progress: &Progress) -> Result<()> {
         for instance in std::mem::take(&mut running) {
             let name = instance.name();
             if started_at.elapsed() > SHUTDOWN_TIMEOUT && instance.is_running()? {
-                progress.warn(&system(format!(
+                progress.warn(&system_error(format!(
                     "machine `{name}` did not shut down, so its power is cut"
                 )));
                 process::quit(&instance.directory)?;

@@ -35,6 +35,7 @@ pub(crate) fn connect_all(store: &Store, qemu: &Path) -> Result<()> {
     Ok(())
 }
 
+/// Adds a port to the hub that runs in the directory `hub`, and connects a machine to it.
 fn connect(hub: &Path, instance: &mut Instance) -> Result<()> {
     // The hub keeps the ports of earlier connections, so each connection needs a new ID.
     let now = SystemTime::now().duration_since(UNIX_EPOCH).map_or(0, |time| time.as_micros());

@@ -160,6 +160,8 @@ impl<'a> Plan<'a> {
         Ok(changes)
     }
 
+    /// Returns the action that makes a machine run as declared, or `None` if it already does.
+    /// `instance` is the existing machine, if there is one.
     fn action(&self, machine: &Machine, instance: Option<&Instance>) -> Result<Option<Action>> {
         let Some(instance) = instance else { return Ok(Some(Action::Create)) };
         let record = &instance.record;
@@ -194,7 +196,7 @@ impl<'a> Plan<'a> {
         self.changes.iter().any(|change| change.action != Action::Remove)
     }
 
-    /// Plans to remove the machines that this plan adds, as far as they exist by now.
+    /// Plans to remove the machines that this plan has created so far.
     ///
     /// # Errors
     /// See [`Plan::up`].

@@ -3,7 +3,7 @@
 //! Each process has its own working directory. It inherits a lock on a file there, so the lock
 //! shows whether it is running, even after a reboot. No process ID is stored or signalled.
 
-use crate::error::{cannot, log_tail, system};
+use crate::error::{cannot, log_tail, system_error};
 use language::diagnostic::Result;
 use serde_json::{Value, json};
 use std::fs::{File, TryLockError};
@@ -24,6 +24,7 @@ const MONITOR_TIMEOUT: Duration = Duration::from_secs(30);
 const LAUNCH_TIMEOUT: Duration = Duration::from_secs(60);
 const QUIT_TIMEOUT: Duration = Duration::from_secs(60);
 
+/// Returns true if a QEMU process holds the lock file in `directory`.
 pub(crate) fn is_running(directory: &Path) -> Result<bool> {
     let path = directory.join(LOCK_FILE);
     let file = match File::open(&path) {
@@ -73,7 +74,7 @@ pub(crate) fn launch(program: &Path, arguments: &[String], directory: &Path) -> 
             child.kill().map_err(cannot("stop", program))?;
         }
         if let Some(status) = child.try_wait().map_err(cannot("wait for", program))? {
-            let error = system(format!("QEMU failed to start ({status})"));
+            let error = system_error(format!("QEMU failed to start ({status})"));
             return Err(Box::new(error.note(log_tail(&log_path, 10))));
         }
         std::thread::sleep(POLL_INTERVAL);
@@ -85,7 +86,7 @@ pub(crate) fn launch(program: &Path, arguments: &[String], directory: &Path) -> 
 pub(crate) fn execute(directory: &Path, command: &str, arguments: &Value) -> Result<Value> {
     request(directory, command, arguments).map_err(|error| {
         let summary = format!("QEMU in `{}` did not execute `{command}`", directory.display());
-        Box::new(system(summary).note(error.to_string()))
+        Box::new(system_error(summary).note(error.to_string()))
     })
 }
 
@@ -99,7 +100,7 @@ pub(crate) fn quit(directory: &Path) -> Result<()> {
     let deadline = Instant::now() + QUIT_TIMEOUT;
     while is_running(directory)? {
         if Instant::now() > deadline {
-            let mut error = system(format!("QEMU in `{}` does not exit", directory.display()));
+            let mut error = system_error(format!("QEMU in `{}` does not exit", directory.display()));
             error.notes.extend(response.err().map(|why| why.to_string()));
             let lock = directory.join(LOCK_FILE);
             return Err(Box::new(
@@ -111,6 +112,7 @@ pub(crate) fn quit(directory: &Path) -> Result<()> {
     Ok(())
 }
 
+/// Connects to QEMU's monitor, sends one QMP command and returns its result.
 fn request(directory: &Path, command: &str, arguments: &Value) -> io::Result<Value> {
     let stream = connect(directory)?;
     stream.set_read_timeout(Some(MONITOR_TIMEOUT))?;

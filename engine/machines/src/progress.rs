@@ -36,6 +36,7 @@ impl Progress {
         Progress { bar, last_logged: None }
     }
 
+    /// Updates the status line. Without a terminal, prints it at most once per `LOG_INTERVAL`.
     pub(crate) fn status(&self, text: &str) {
         let text = legible::line(text).into_owned();
         let Some(last_logged) = &self.last_logged else { return self.bar.set_message(text) };

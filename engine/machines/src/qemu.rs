@@ -1,6 +1,6 @@
 //! Finds QEMU, its firmware and an accelerator, and builds a machine's command line.
 
-use crate::error::{output_of, system};
+use crate::error::{output_of, system_error};
 use crate::spec::{Arch, MIB, Spec};
 use crate::{disks, network, seed};
 use language::diagnostic::{Diagnostic, Result};
@@ -54,7 +54,7 @@ impl Qemu {
         }
         let version = parse_version(&output_of(Command::new(&program).arg("--version"))?);
         if let Some((major, minor)) = version.filter(|version| *version < MIN_VERSION) {
-            let error = system(format!("QEMU {major}.{minor} is too old"));
+            let error = system_error(format!("QEMU {major}.{minor} is too old"));
             return Err(Box::new(
                 error.hint(format!("install QEMU {}.{} or later", MIN_VERSION.0, MIN_VERSION.1)),
             ));
@@ -144,7 +144,7 @@ fn require(name: &str, hint: &str) -> Result<PathBuf> {
         .find(is_executable)
         .ok_or_else(|| {
             Box::new(
-                system(format!("virtual machines need `{name}`, which is not installed"))
+                system_error(format!("virtual machines need `{name}`, which is not installed"))
                     .hint(hint),
             )
         })
@@ -166,7 +166,7 @@ fn arm64_firmware(program: &Path) -> Result<PathBuf> {
         .flat_map(|prefix| ARM64_FIRMWARE.map(|file| prefix.join(file)))
         .find(|path| path.is_file())
         .ok_or_else(|| {
-            let error = system("arm64 machines need UEFI firmware, which is not installed");
+            let error = system_error("arm64 machines need UEFI firmware, which is not installed");
             Box::new(
                 error.hint(
                     "install it: `apt install qemu-efi-aarch64`, or `dnf install edk2-aarch64`",
@@ -203,7 +203,7 @@ fn available_accelerator(arch: Arch) -> Accelerator {
 
 /// Returns the warning that machines are emulated although the user did not ask for it.
 pub(crate) fn emulation_warning(arch: Arch) -> Diagnostic {
-    let warning = system("machines are emulated, which is many times slower");
+    let warning = system_error("machines are emulated, which is many times slower");
     let warning = if Arch::native() != Some(arch) {
         warning.note(format!("this computer has no {} processor", arch.name()))
     } else if cfg!(target_os = "macos") {

@@ -1,6 +1,6 @@
 //! Checks the controller's memory, disk space and ports before machines start.
 
-use crate::error::{cannot, output_of, system};
+use crate::error::{cannot, output_of, system_error};
 use crate::spec::format_size;
 use language::diagnostic::Result;
 use std::net::{Ipv4Addr, TcpListener};
@@ -13,7 +13,7 @@ pub(crate) fn check_memory(needed_bytes: u64) -> Result<()> {
     let Some(available) = available.filter(|available| *available < needed_bytes) else {
         return Ok(());
     };
-    let error = system("there is not enough memory for the machines").note(format!(
+    let error = system_error("there is not enough memory for the machines").note(format!(
         "they need {}, and {} is available",
         format_size(needed_bytes),
         format_size(available)
@@ -41,7 +41,7 @@ pub(crate) fn check_disk(directory: &Path, needed_bytes: u64) -> Result<()> {
     if available >= needed_bytes {
         return Ok(());
     }
-    let error = system(format!("there is not enough disk space in `{}`", directory.display()))
+    let error = system_error(format!("there is not enough disk space in `{}`", directory.display()))
         .note(format!(
             "{} is needed, and {} is available",
             format_size(needed_bytes),
@@ -61,13 +61,13 @@ pub(crate) fn ssh_port(name: &str, declared: Option<u16>, previous: Option<u16>)
     };
     match declared {
         Some(port) => probe(port).map_err(|error| {
-            let error = system(format!("port {port} is not available for machine `{name}`"))
+            let error = system_error(format!("port {port} is not available for machine `{name}`"))
                 .note(error.to_string());
             Box::new(error.hint("change `ssh_port`, or remove it to use any free port"))
         }),
         None => probe(previous.unwrap_or(0)).or_else(|_| probe(0)).map_err(|error| {
             Box::new(
-                system(format!("there is no free port for machine `{name}`"))
+                system_error(format!("there is no free port for machine `{name}`"))
                     .note(error.to_string()),
             )
         }),

@@ -1,6 +1,6 @@
 //! The machines that exist: one directory per inventory file, with one subdirectory per machine.
 
-use crate::error::{cannot, system};
+use crate::error::{cannot, system_error};
 use crate::process;
 use crate::spec::Spec;
 use host::formats::digest;
@@ -82,7 +82,7 @@ impl Instance {
         let path = directory.join(RECORD_FILE);
         let json = fs::read(&path).map_err(cannot("read", &path))?;
         let unreadable_error = |why: String| {
-            let error = system(format!("cannot read `{}`", path.display())).note(why);
+            let error = system_error(format!("cannot read `{}`", path.display())).note(why);
             Box::new(
                 error.hint("upgrade `engine`, or power the machine off and delete its directory"),
             )
@@ -137,7 +137,7 @@ impl Store {
         create_private_directory(&self.directory)?;
         let file = File::open(&self.directory).map_err(cannot("open", &self.directory))?;
         let busy_error = || {
-            let error = system("another `engine` process is changing these machines");
+            let error = system_error("another `engine` process is changing these machines");
             Box::new(error.hint("try again when it has finished"))
         };
         match file.try_lock() {
@@ -203,14 +203,14 @@ fn root() -> Result<PathBuf> {
         .or_else(|| variable("HOME").map(|home| home.join(".local/state")))
         .ok_or_else(|| {
             Box::new(
-                system("there is no directory for virtual machines")
+                system_error("there is no directory for virtual machines")
                     .hint("set `HOME` or `XDG_STATE_HOME`"),
             )
         })?;
     // `ssh` would expand or split a path with these characters, and they cannot all be escaped.
     let is_special = |c: char| c.is_control() || "\"\\$%".contains(c);
     if base.to_str().is_none_or(|text| text.contains(is_special)) {
-        let error = system(format!("`ssh` cannot use files in `{}`", base.display()));
+        let error = system_error(format!("`ssh` cannot use files in `{}`", base.display()));
         return Err(Box::new(
             error.hint("set `XDG_STATE_HOME` to a path without `\"`, `\\`, `$` and `%`"),
         ));

@@ -14,6 +14,7 @@ use std::collections::{BTreeMap, BTreeSet};
 /// Filters that need a list or dictionary.
 const COLLECTION_FILTERS: &str = "combine dict2items difference first flatten intersect items2dict join last list map reject rejectattr select selectattr sort union unique";
 
+/// The variables and loops whose meaning may have changed in ansible-core 2.19.
 #[derive(Default)]
 pub(super) struct TemplatingChanges {
     /// Variables whose template renders a string that looks like a list or dictionary, with the
@@ -28,6 +29,8 @@ pub(super) struct TemplatingChanges {
 }
 
 impl TemplatingChanges {
+    /// Records the variables whose template renders a string that looks like a list or dictionary,
+    /// or may render nothing.
     pub(super) fn add_variables(&mut self, vars: &Vars) {
         for (name, node) in vars {
             let Some(template) = node.as_str().filter(|text| is_composed(text)) else { continue };
@@ -39,6 +42,8 @@ impl TemplatingChanges {
         }
     }
 
+    /// Records a task's `set_fact` variables, its loop if that is a string, and the registered
+    /// result of a `file` task without `diff`.
     pub(super) fn add_task(&mut self, task: &Task) {
         match short_name(&task.action.module) {
             "set_fact" => self.add_variables(&task.action.args),
@@ -113,6 +118,7 @@ pub(super) fn between_statements(template: &str) -> impl Iterator<Item = &str> {
         .filter(|piece| !piece.is_empty())
 }
 
+/// Returns true if a template's output is enclosed in `[…]` or `{…}`, like a list or dictionary.
 fn looks_like_collection(template: &str) -> bool {
     let output_parts: Vec<&str> = between_statements(template).collect();
     let (Some(first), Some(last)) = (output_parts.first(), output_parts.last()) else {
@@ -146,6 +152,7 @@ fn variable_uses<'t>(text: &'t str, name: &'t str) -> impl Iterator<Item = (&'t 
     })
 }
 
+/// Returns the first filter that is applied to a variable, given the text after the variable.
 fn next_filter(after: &str) -> Option<&str> {
     after
         .trim_start()
@@ -155,6 +162,7 @@ fn next_filter(after: &str) -> Option<&str> {
         .next()
 }
 
+/// Returns true if the text before and after a variable uses it as a list or dictionary.
 fn needs_collection(before: &str, after: &str) -> bool {
     let is_iterated = before.trim_end().ends_with(" in")
         && after.trim_start().trim_start_matches('-').starts_with("%}");

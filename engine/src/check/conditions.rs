@@ -88,12 +88,12 @@ impl Conditions {
         let kind = |name: &str| self.kinds.get(name).copied().flatten();
         let found = self.conditions.iter().filter_map(|node| {
             let non_boolean = templates.no_truth_value(node.as_str()?, &kind)?;
-            let what = format!(
+            let summary = format!(
                 "a condition must be true or false, and `{}` is {}",
                 non_boolean.part,
                 non_boolean.kind.with_article()
             );
-            let error = Diagnostic::input(what)
+            let error = Diagnostic::input(summary)
                 .at(node.place())
                 .hint(format!("write `{}`", non_boolean.mended));
             let severity = if non_boolean.always { Severity::Error } else { Severity::Warning };

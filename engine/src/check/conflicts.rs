@@ -2,7 +2,7 @@
 //! first does not write. Both then change the file on every apply.
 
 use super::tasks::argument;
-use super::walk::{PlayScope, SearchPath, Walk, search_directories};
+use super::walk::{PlayScope, TaskScope, Walk, search_directories};
 use language::diagnostic::Diagnostic;
 use language::source::Source;
 use language::yaml::Node;
@@ -22,7 +22,7 @@ impl Walk<'_> {
     pub(super) fn check_write_conflicts(
         &mut self,
         task: &Task,
-        search_path: &SearchPath,
+        task_scope: &TaskScope,
         play_scope: &mut PlayScope,
     ) {
         let string_argument = |name: &str| argument(task, name).and_then(Node::as_str);
@@ -31,7 +31,7 @@ impl Walk<'_> {
                 .map_or(default, |node| bool::from_value(&node.raw()).unwrap_or(default))
         };
         let module = short_name(&task.action.module);
-        if search_path.conditional
+        if task_scope.conditional
             || task.looped.is_some()
             || task.keywords.other("delegate_to").is_some()
         {
@@ -41,7 +41,7 @@ impl Walk<'_> {
             "copy" | "template" if bool_argument("force", true) => {
                 let (Some(path), Some(text)) = (
                     string_argument("dest"),
-                    written_content(task, module, search_path, play_scope),
+                    written_content(task, module, task_scope, play_scope),
                 ) else {
                     return;
                 };
@@ -81,7 +81,7 @@ impl Walk<'_> {
 fn written_content(
     task: &Task,
     module: &str,
-    search_path: &SearchPath,
+    task_scope: &TaskScope,
     play_scope: &PlayScope,
 ) -> Option<String> {
     if let Some(text) = argument(task, "content") {
@@ -89,7 +89,7 @@ fn written_content(
     }
     let name = argument(task, "src")?.as_str()?;
     let kind = if module == "copy" { "files" } else { "templates" };
-    let path = search_directories(search_path, play_scope, kind)
+    let path = search_directories(task_scope, play_scope, kind)
         .into_iter()
         .map(|folder| folder.join(name))
         .find(|path| path.is_file())?;

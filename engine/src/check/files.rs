@@ -3,7 +3,7 @@
 
 use super::known_values::{absolute, loop_variable, strings};
 use super::tasks::argument;
-use super::walk::{PlayScope, SearchPath, Walk, missing_file_error, search_directories};
+use super::walk::{PlayScope, TaskScope, Walk, missing_file_error, search_directories};
 use language::diagnostic::Diagnostic;
 use language::yaml::{Data, Node};
 use playbook::{Keywords, Task, short_name};
@@ -19,7 +19,7 @@ const OUTPUT_ARGUMENTS: [&str; 5] = ["dest", "path", "cmd", "creates", "chdir"];
 /// A file that a task needs.
 pub(super) struct FileUse<'a> {
     /// The noun used for the file in messages.
-    pub(super) what: &'a str,
+    pub(super) noun: &'a str,
     /// The directory in which such files are searched: `files`, `templates`, `vars` or `tasks`.
     pub(super) kind: &'a str,
     /// The file name as written, possibly a template.
@@ -33,57 +33,59 @@ impl Walk<'_> {
     pub(super) fn find_files(
         &mut self,
         file_use: &FileUse<'_>,
-        search_path: &SearchPath,
+        task_scope: &TaskScope,
         play_scope: &PlayScope,
     ) -> Option<Vec<PathBuf>> {
-        let resolved = self.resolve(file_use.written, file_use.task, search_path, play_scope);
+        let resolved = self.resolve(file_use.written, file_use.task, task_scope, play_scope);
         let found = resolved
             .names
             .iter()
-            .filter_map(|name| self.find_file(name.trim(), file_use, search_path, play_scope))
+            .filter_map(|name| self.find_file(name.trim(), file_use, task_scope, play_scope))
             .collect();
         resolved.is_complete.then_some(found)
     }
 
+    /// Searches for a controller file. Reports it as missing if it belongs in the project and no
+    /// earlier task may create it.
     pub(super) fn find_file(
         &mut self,
         name: &str,
         file_use: &FileUse<'_>,
-        search_path: &SearchPath,
+        task_scope: &TaskScope,
         play_scope: &PlayScope,
     ) -> Option<PathBuf> {
         if name.is_empty() || name.contains("://") {
             return None;
         }
-        let dirs = search_directories(search_path, play_scope, file_use.kind);
+        let dirs = search_directories(task_scope, play_scope, file_use.kind);
         let found = dirs.iter().map(|dir| dir.join(name)).find(|path| path.exists());
         if found.is_none()
-            && is_in_project(name, search_path, play_scope)
+            && is_in_project(name, task_scope, play_scope)
             && !self.may_be_created(name, play_scope)
         {
-            let shown = Node::new(file_use.written.place().clone(), Data::Str(name.into()));
+            let name_node = Node::new(file_use.written.place().clone(), Data::Str(name.into()));
             self.report_missing(
-                missing_file_error(file_use.what, &shown, &dirs),
+                missing_file_error(file_use.noun, &name_node, &dirs),
                 file_use.written,
                 file_use.task,
-                search_path,
+                task_scope,
                 play_scope,
             );
         }
         found
     }
 
-    /// Reports that the file or role `written` does not exist, unless the playbook expects that.
+    /// Reports that the file or role `name_node` does not exist, unless the playbook expects that.
     pub(super) fn report_missing(
         &mut self,
         problem: Diagnostic,
-        written: &Node,
+        name_node: &Node,
         task: Option<&Task>,
-        search_path: &SearchPath,
+        task_scope: &TaskScope,
         play_scope: &PlayScope,
     ) {
-        let mut read = self.variables_read(written, false);
-        read.extend(self.definitions_used_by(written, search_path, play_scope).into_keys());
+        let mut name_variables = self.variables_read(name_node, false);
+        name_variables.extend(self.definitions_used_by(name_node, task_scope, play_scope).into_keys());
         let is_condition_on_name = |condition: &Node| {
             let tests_file = strings(condition)
                 .iter()
@@ -91,16 +93,16 @@ impl Walk<'_> {
                 .any(|text| text.contains("exists") || text.contains("is file"));
             let variables = self.variables_read(condition, true);
             tests_file
-                || !variables.is_disjoint(&read)
+                || !variables.is_disjoint(&name_variables)
                 || task.is_some_and(|task| variables.contains(loop_variable(task)))
         };
-        if search_path.tolerates_failure
+        if task_scope.tolerates_failure
             || task.is_some_and(|task| task.failed_when.is_some())
-            || search_path.conditions.iter().any(is_condition_on_name)
+            || task_scope.conditions.iter().any(is_condition_on_name)
         {
             return;
         }
-        if search_path.conditional {
+        if task_scope.conditional {
             self.warning(problem.note("it is needed only under a condition"));
         } else if play_scope.is_standalone_role {
             self.warning(problem.note("unless the playbook that uses this role provides it"));
@@ -116,7 +118,7 @@ impl Walk<'_> {
     pub(super) fn check_lookups(
         &mut self,
         task: &Task,
-        search_path: &SearchPath,
+        task_scope: &TaskScope,
         play_scope: &PlayScope,
     ) {
         if let Some(task_loop) = &task.looped
@@ -126,8 +128,8 @@ impl Walk<'_> {
                 task_loop.items.as_list().unwrap_or(std::slice::from_ref(&task_loop.items))
             {
                 self.find_files(
-                    &FileUse { what: "file", kind, written, task: None },
-                    search_path,
+                    &FileUse { noun: "file", kind, written, task: None },
+                    task_scope,
                     play_scope,
                 );
             }
@@ -146,7 +148,7 @@ impl Walk<'_> {
                 .into_iter()
                 .filter(|text| text.as_str().is_some_and(is_unconditional))
             {
-                let definitions = self.definitions_used_by(text, search_path, play_scope);
+                let definitions = self.definitions_used_by(text, task_scope, play_scope);
                 for definition in
                     self.variables_read(text, false).iter().filter_map(|name| definitions.get(name))
                 {
@@ -162,8 +164,8 @@ impl Walk<'_> {
                         Data::Str(format!("{{{{ {term} }}}}").into()),
                     );
                     self.find_files(
-                        &FileUse { what: "file", kind, written: &written, task: Some(task) },
-                        search_path,
+                        &FileUse { noun: "file", kind, written: &written, task: Some(task) },
+                        task_scope,
                         play_scope,
                     );
                 }
@@ -175,21 +177,22 @@ impl Walk<'_> {
     pub(super) fn record_controller_outputs(
         &mut self,
         task: &Task,
-        search_path: &SearchPath,
+        task_scope: &TaskScope,
         play_scope: &PlayScope,
     ) {
         let traits = playbook::controller_actions::traits(short_name(&task.action.module));
-        if !(search_path.is_on_controller || task.action.local || traits.writes_controller_files) {
+        if !(task_scope.is_on_controller || task.action.local || traits.writes_controller_files) {
             return;
         }
         self.has_unknown_effects |= traits.writes_unnamed_files;
         for node in OUTPUT_ARGUMENTS.iter().filter_map(|name| argument(task, name)) {
-            let resolved = self.resolve(node, Some(task), search_path, play_scope);
+            let resolved = self.resolve(node, Some(task), task_scope, play_scope);
             self.has_unknown_effects |= !resolved.is_complete;
             self.controller_outputs.extend(resolved.names);
         }
     }
 
+    /// Returns true if an earlier task mentions the file's name, and so may create it.
     fn may_be_created(&self, name: &str, play_scope: &PlayScope) -> bool {
         let file_name = name.rsplit('/').find(|part| !part.is_empty()).unwrap_or(name);
         play_scope
@@ -212,14 +215,16 @@ pub(super) fn runs_on_controller(keywords: &Keywords, hosts: Option<&Node>) -> b
         .any(is_local)
 }
 
-/// Files outside the project may exist only on the machine that runs the playbook.
-fn is_in_project(name: &str, search_path: &SearchPath, play_scope: &PlayScope) -> bool {
+/// Returns true if a path is relative, or inside the role or the playbook's directory. Other files
+/// may exist only on the machine that runs the playbook.
+fn is_in_project(name: &str, task_scope: &TaskScope, play_scope: &PlayScope) -> bool {
     let path = Path::new(name);
-    let mut roots = search_path.role.iter().map(|role| &role.path).chain([&play_scope.dir]);
+    let mut roots = task_scope.role.iter().map(|role| &role.path).chain([&play_scope.dir]);
     !name.starts_with('~')
         && (path.is_relative() || roots.any(|root| path.starts_with(absolute(root))))
 }
 
+/// Returns the directory that a file lookup searches, or `None` for any other lookup.
 fn lookup_directory(lookup: &str) -> Option<&'static str> {
     FILE_LOOKUPS
         .iter()

@@ -1,7 +1,7 @@
 //! Resolves variables whose values are determined by the playbook alone. Anything that the
 //! inventory, facts or earlier tasks can change is unknown.
 
-use super::walk::{PlayScope, SearchPath, Walk};
+use super::walk::{PlayScope, TaskScope, Walk};
 use language::template::{Binding, Scope};
 use language::yaml::{Data, Node};
 use playbook::Task;
@@ -60,7 +60,7 @@ impl Walk<'_> {
         &self,
         node: &Node,
         task: Option<&Task>,
-        search_path: &SearchPath,
+        task_scope: &TaskScope,
         play_scope: &PlayScope,
     ) -> Resolved {
         if !has_template(node) {
@@ -72,9 +72,9 @@ impl Walk<'_> {
         if !self.is_pure(node) {
             return Resolved::default();
         }
-        let known = self.known_values(node, search_path, play_scope);
+        let known = self.known_values(node, task_scope, play_scope);
         let items = task.and_then(|task| {
-            Some((loop_variable(task), self.loop_items(task, search_path, play_scope)?))
+            Some((loop_variable(task), self.loop_items(task, task_scope, play_scope)?))
         });
         let scopes = match items {
             None => vec![known],
@@ -102,13 +102,13 @@ impl Walk<'_> {
     fn loop_items(
         &self,
         task: &Task,
-        search_path: &SearchPath,
+        task_scope: &TaskScope,
         play_scope: &PlayScope,
     ) -> Option<Vec<Value>> {
         let task_loop = task.looped.as_ref().filter(|task_loop| self.is_pure(&task_loop.items))?;
         let value = self.render(
             &task_loop.items,
-            self.known_values(&task_loop.items, search_path, play_scope),
+            self.known_values(&task_loop.items, task_scope, play_scope),
         )?;
         let items: Vec<Value> = match task_loop.lookup.as_deref() {
             None | Some("list") => value.as_list()?.to_vec(),
@@ -135,13 +135,15 @@ impl Walk<'_> {
         self.templates.value(node, &scope).ok().filter(|value| !value.has_secret())
     }
 
+    /// Returns the variables needed to render `node`. Those that the playbook alone does not
+    /// determine have unknown values.
     fn known_values(
         &self,
         node: &Node,
-        search_path: &SearchPath,
+        task_scope: &TaskScope,
         play_scope: &PlayScope,
     ) -> KnownValues {
-        let definitions = self.definitions_used_by(node, search_path, play_scope);
+        let definitions = self.definitions_used_by(node, task_scope, play_scope);
         // Other variables are unknown rather than undefined, so that `default` does not replace
         // them.
         let read =
@@ -159,7 +161,7 @@ impl Walk<'_> {
             known =
                 known.with("playbook_dir", absolute(&play_scope.dir).display().to_string().into());
         }
-        match &search_path.role {
+        match &task_scope.role {
             Some(role) => {
                 known.with("role_path", absolute(&role.path).display().to_string().into())
             }
@@ -171,14 +173,14 @@ impl Walk<'_> {
     pub(super) fn definitions_used_by(
         &self,
         node: &Node,
-        search_path: &SearchPath,
+        task_scope: &TaskScope,
         play_scope: &PlayScope,
     ) -> BTreeMap<String, Node> {
         let (mut found, mut pending) = (BTreeMap::new(), vec![node.clone()]);
         while let Some(node) = pending.pop() {
             for name in self.variables_read(&node, false) {
                 if let Some(definition) = self
-                    .definition(&name, search_path, play_scope)
+                    .definition(&name, task_scope, play_scope)
                     .filter(|_| !found.contains_key(&name))
                 {
                     found.insert(name, definition.clone());
@@ -193,13 +195,13 @@ impl Walk<'_> {
     fn definition<'n>(
         &self,
         name: &str,
-        search_path: &'n SearchPath,
+        task_scope: &'n TaskScope,
         play_scope: &'n PlayScope,
     ) -> Option<&'n Node> {
         if self.set_at_run_time.contains(name) {
             return None;
         }
-        let mut scoped_definitions = search_path
+        let mut scoped_definitions = task_scope
             .variables
             .iter()
             .filter_map(|vars| vars.iter().rev().find(|(defined_name, _)| defined_name == name));

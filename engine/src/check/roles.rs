@@ -3,7 +3,7 @@
 use super::known_values::Resolved;
 use super::tasks::argument;
 use super::walk::{
-    PlayScope, SearchPath, Walk, files_below, parent_directory, substitute_known_directories,
+    PlayScope, TaskScope, Walk, files_below, parent_directory, substitute_known_directories,
 };
 use language::diagnostic::{Diagnostic, Result};
 use language::source::Place;
@@ -32,25 +32,25 @@ impl Walk<'_> {
         let mut play_scope = PlayScope { dir, is_standalone_role: true, ..PlayScope::default() };
         match self.loader.role(&absolute_path.to_string_lossy(), &parent, None) {
             Ok(role) => {
-                let entries: Vec<_> = files_below(&role.path.join("tasks"))
+                let task_files: Vec<_> = files_below(&role.path.join("tasks"))
                     .into_iter()
-                    .filter(|file| self.may_hold_tasks(file))
+                    .filter(|file| self.may_contain_tasks(file))
                     .collect();
                 self.check_role(
                     &role,
                     &RoleFiles { tasks: "main", handlers: "main" },
-                    &SearchPath::default(),
+                    &TaskScope::default(),
                     &mut play_scope,
                 );
-                let mut search_path = SearchPath {
+                let mut task_scope = TaskScope {
                     role: Some(role.clone()),
                     collections: role.collections.clone(),
-                    ..SearchPath::default()
+                    ..TaskScope::default()
                 };
                 // Other files may be used with `tasks_from`.
-                for file in entries {
-                    search_path.dirs = vec![parent_directory(&file)];
-                    self.check_task_file(&file, &search_path, &mut play_scope);
+                for file in task_files {
+                    task_scope.dirs = vec![parent_directory(&file)];
+                    self.check_task_file(&file, &task_scope, &mut play_scope);
                 }
             }
             Err(error) => self.error(*error),
@@ -60,7 +60,7 @@ impl Walk<'_> {
 
     /// Returns true if a file may contain tasks. Unreadable files are included so that loading them
     /// reports the error.
-    fn may_hold_tasks(&self, file: &Path) -> bool {
+    fn may_contain_tasks(&self, file: &Path) -> bool {
         self.loader
             .document(file)
             .map_or(true, |document| document.is_some_and(|document| document.as_list().is_some()))
@@ -70,22 +70,22 @@ impl Walk<'_> {
     pub(super) fn check_role_use(
         &mut self,
         role_use: &RoleUse,
-        search_path: &SearchPath,
+        task_scope: &TaskScope,
         play_scope: &mut PlayScope,
     ) {
-        let search_path = &search_path.within(&role_use.keywords).with_variables(&role_use.params);
-        self.names.conditional = search_path.conditional;
+        let task_scope = &task_scope.within(&role_use.keywords).with_variables(&role_use.params);
+        self.names.conditional = task_scope.conditional;
         self.check_keywords(&role_use.keywords);
         self.check_variables(&role_use.params);
         self.names.read_variables(&role_use.params, self.templates);
-        let Some(role) = self.load_roles(&role_use.name, None, search_path, play_scope).pop()
+        let Some(role) = self.load_roles(&role_use.name, None, task_scope, play_scope).pop()
         else {
             return;
         };
         self.check_role(
             &role,
             &RoleFiles { tasks: "main", handlers: "main" },
-            search_path,
+            task_scope,
             play_scope,
         );
         let passed_vars: Vec<&(String, Node)> =
@@ -98,28 +98,30 @@ impl Walk<'_> {
     pub(super) fn check_role_call(
         &mut self,
         task: &Task,
-        search_path: &SearchPath,
+        task_scope: &TaskScope,
         play_scope: &mut PlayScope,
     ) {
         let Some(name) = argument(task, "name").or_else(|| argument(task, "role")) else { return };
-        for role in self.load_roles(name, Some(task), search_path, play_scope) {
-            self.check_called_role(&role, name, task, search_path, play_scope);
+        for role in self.load_roles(name, Some(task), task_scope, play_scope) {
+            self.check_called_role(&role, name, task, task_scope, play_scope);
         }
     }
 
+    /// Checks one role that `task` imports or includes, honouring `tasks_from` and similar
+    /// arguments.
     fn check_called_role(
         &mut self,
         role: &Arc<Role>,
         name: &Node,
         task: &Task,
-        search_path: &SearchPath,
+        task_scope: &TaskScope,
         play_scope: &mut PlayScope,
     ) {
         let argument = |name: &str| argument(task, name);
         let from = |name: &str| {
             argument(name).map_or_else(
                 || Some("main".into()),
-                |node| self.resolve(node, None, search_path, play_scope).names.pop(),
+                |node| self.resolve(node, None, task_scope, play_scope).names.pop(),
             )
         };
         let (Some(tasks), Some(handlers)) = (from("tasks_from"), from("handlers_from")) else {
@@ -134,7 +136,7 @@ impl Walk<'_> {
                 .filter(|_| argument("vars_from").is_some())
                 .map(|(name, _)| name.clone()),
         );
-        self.check_role(role, &RoleFiles { tasks, handlers }, search_path, play_scope);
+        self.check_role(role, &RoleFiles { tasks, handlers }, task_scope, play_scope);
         for kind in ["vars", "defaults"] {
             let from = argument(&format!("{kind}_from"))
                 .and_then(Node::as_str)
@@ -155,25 +157,25 @@ impl Walk<'_> {
         &mut self,
         name: &Node,
         task: Option<&Task>,
-        search_path: &SearchPath,
+        task_scope: &TaskScope,
         play_scope: &mut PlayScope,
     ) -> Vec<Arc<Role>> {
         let text = substitute_known_directories(
             name.as_str().unwrap_or_default(),
-            search_path,
+            task_scope,
             play_scope,
         );
         let is_template = text.contains("{{");
         let resolved = if is_template {
-            self.resolve(name, task, search_path, play_scope)
+            self.resolve(name, task, task_scope, play_scope)
         } else {
             Resolved { names: vec![text], is_complete: true }
         };
         if !resolved.is_complete {
             self.warn_not_checked("role", name);
         }
-        let parent_roles_dir = search_path.role.as_ref().map(|role| parent_directory(&role.path));
-        let collections = library::searched_collections(search_path.collections.as_ref());
+        let parent_roles_dir = task_scope.role.as_ref().map(|role| parent_directory(&role.path));
+        let collections = library::searched_collections(task_scope.collections.as_ref());
         let mut roles = Vec::new();
         for text in &resolved.names {
             match self.loader.role_among(
@@ -184,7 +186,7 @@ impl Walk<'_> {
             ) {
                 Ok(role) => roles.push(role),
                 Err(error) if is_template => {
-                    self.report_missing(error.at(name.place()), name, task, search_path, play_scope)
+                    self.report_missing(error.at(name.place()), name, task, task_scope, play_scope)
                 }
                 Err(error) => self.error(error.at(name.place())),
             }
@@ -202,20 +204,20 @@ impl Walk<'_> {
         &mut self,
         role: &Arc<Role>,
         entry: &RoleFiles<'_>,
-        outer: &SearchPath,
+        outer: &TaskScope,
         play_scope: &mut PlayScope,
     ) {
-        let first = play_scope.visited.insert(role.path.clone());
-        let mut search_path = SearchPath {
+        let is_first_use = play_scope.visited.insert(role.path.clone());
+        let mut task_scope = TaskScope {
             dirs: vec![role.path.join("tasks")],
             role: Some(role.clone()),
             collections: role.collections.clone(),
             ..outer.clone().with_variables(&role.vars)
         };
-        search_path.outer_roles.extend(outer.role.iter().map(|role| role.path.clone()));
+        task_scope.outer_roles.extend(outer.role.iter().map(|role| role.path.clone()));
         // A role's variables may be visible in the rest of the play.
         play_scope.variables.retain(|name, _| role.vars.get(name).is_none());
-        if first {
+        if is_first_use {
             self.check_variables(&role.defaults);
             self.check_variables(&role.vars);
             // Files for other platforms define variables too.
@@ -230,7 +232,7 @@ impl Walk<'_> {
             }
             self.declare_arguments(role);
             for role_use in &role.dependencies {
-                self.check_role_use(role_use, &search_path, play_scope);
+                self.check_role_use(role_use, &task_scope, play_scope);
             }
         }
         match role.file("handlers", entry.handlers) {
@@ -239,7 +241,7 @@ impl Walk<'_> {
                 problems.into_iter().for_each(|problem| self.error(problem));
                 self.check_handlers(
                     &items,
-                    &SearchPath { dirs: vec![parent_directory(&file)], ..search_path.clone() },
+                    &TaskScope { dirs: vec![parent_directory(&file)], ..task_scope.clone() },
                     play_scope,
                 );
             }
@@ -247,7 +249,7 @@ impl Walk<'_> {
             Err(error) => self.error(*error),
         }
         match role.file("tasks", entry.tasks) {
-            Ok(Some(file)) => self.check_task_file(&file, &search_path, play_scope),
+            Ok(Some(file)) => self.check_task_file(&file, &task_scope, play_scope),
             Ok(None) => {}
             Err(error) => self.error(*error),
         }
@@ -314,7 +316,7 @@ fn is_required(option: &Node) -> bool {
 
 /// Validates a value against an option's type and choices.
 fn validate_option(name: &str, value: &Node, option: &Node) -> Result<()> {
-    let reject = |what: String| Err(Box::new(Diagnostic::input(what)));
+    let reject = |summary: String| Err(Box::new(Diagnostic::input(summary)));
     if has_template(value) || matches!(value.data(), Data::Unsafe(_) | Data::Vault(_)) {
         return Ok(());
     }
@@ -352,9 +354,9 @@ fn validate_option(name: &str, value: &Node, option: &Node) -> Result<()> {
         .find(|value| !known.is_empty() && !known.contains(value))
     {
         Some(invalid) => {
-            let shown: Vec<String> =
+            let choice_names: Vec<String> =
                 choices.iter().map(|choice| choice.raw().to_string()).collect();
-            reject(format!("`{name}` must be one of {}, not `{invalid}`", shown.join(", ")))
+            reject(format!("`{name}` must be one of {}, not `{invalid}`", choice_names.join(", ")))
         }
         None => Ok(()),
     }

@@ -4,7 +4,7 @@
 use super::files::FileUse;
 use super::known_values::loop_variable;
 use super::walk::{
-    PlayScope, SearchPath, Walk, missing_file_error, parent_directory, search_directories,
+    PlayScope, TaskScope, Walk, missing_file_error, parent_directory, search_directories,
     substitute_known_directories,
 };
 use language::diagnostic::Diagnostic;
@@ -21,7 +21,7 @@ impl Walk<'_> {
     pub(super) fn check_task_file(
         &mut self,
         path: &Path,
-        search_path: &SearchPath,
+        task_scope: &TaskScope,
         play_scope: &mut PlayScope,
     ) {
         if !play_scope.visited.insert(path.to_path_buf()) {
@@ -29,38 +29,38 @@ impl Walk<'_> {
         }
         let (items, problems) = self.loader.survey_tasks(path);
         problems.into_iter().for_each(|problem| self.error(problem));
-        let mut search_path = search_path.clone();
-        search_path.dirs.push(parent_directory(path));
-        self.check_items(&items, &search_path, play_scope);
+        let mut task_scope = task_scope.clone();
+        task_scope.dirs.push(parent_directory(path));
+        self.check_items(&items, &task_scope, play_scope);
     }
 
     /// Checks a list of tasks and blocks, recursively.
     pub(super) fn check_items(
         &mut self,
         items: &[Item],
-        search_path: &SearchPath,
+        task_scope: &TaskScope,
         play_scope: &mut PlayScope,
     ) {
         for item in items {
             match item {
-                Item::Task(task) => self.check_task(task, search_path, play_scope),
+                Item::Task(task) => self.check_task(task, task_scope, play_scope),
                 Item::Block(block) => {
-                    let search_path = &search_path.within(&block.keywords);
-                    self.names.conditional = search_path.conditional;
+                    let task_scope = &task_scope.within(&block.keywords);
+                    self.names.conditional = task_scope.conditional;
                     self.check_keywords(&block.keywords);
                     block
                         .notify
                         .iter()
                         .for_each(|node| self.record_notifications(node, play_scope));
                     let tolerates_failure =
-                        search_path.tolerates_failure || !block.rescue.is_empty();
+                        task_scope.tolerates_failure || !block.rescue.is_empty();
                     self.check_items(
                         &block.body,
-                        &SearchPath { tolerates_failure, ..search_path.clone() },
+                        &TaskScope { tolerates_failure, ..task_scope.clone() },
                         play_scope,
                     );
                     for items in [&block.rescue, &block.always] {
-                        self.check_items(items, search_path, play_scope);
+                        self.check_items(items, task_scope, play_scope);
                     }
                 }
             }
@@ -72,11 +72,11 @@ impl Walk<'_> {
     fn check_task(
         &mut self,
         task: &Arc<Task>,
-        search_path: &SearchPath,
+        task_scope: &TaskScope,
         play_scope: &mut PlayScope,
     ) {
-        let search_path = &search_path.within(&task.keywords);
-        let collections = library::searched_collections(search_path.collections.as_ref());
+        let task_scope = &task_scope.within(&task.keywords);
+        let collections = library::searched_collections(task_scope.collections.as_ref());
         let task = &library::resolve_task_among(task, &collections);
         self.tasks.insert((task.path.clone(), task.place.line));
         let module = &task.action.module;
@@ -102,19 +102,19 @@ impl Walk<'_> {
                 self.warning(unknown_module(module, &task.action.place));
             }
         }
-        self.names.conditional = search_path.conditional;
+        self.names.conditional = task_scope.conditional;
         self.check_keywords(&task.keywords);
         self.templating_changes.add_task(task);
         self.record_uses(task);
         task.notify.iter().for_each(|node| self.record_notifications(node, play_scope));
-        self.check_write_conflicts(task, search_path, play_scope);
+        self.check_write_conflicts(task, task_scope, play_scope);
         if task.looped.is_some() {
             self.set_at_run_time.insert(loop_variable(task).to_owned());
         }
-        self.check_lookups(task, search_path, play_scope);
+        self.check_lookups(task, task_scope, play_scope);
         self.record_definitions(task);
-        self.check_referenced_files(task, search_path, play_scope);
-        self.record_controller_outputs(task, search_path, play_scope);
+        self.check_referenced_files(task, task_scope, play_scope);
+        self.record_controller_outputs(task, task_scope, play_scope);
         let other_arguments =
             task.action.args.iter().filter(|(name, _)| name != "src").map(|(_, node)| node);
         play_scope.earlier_arguments.extend(
@@ -131,10 +131,10 @@ impl Walk<'_> {
         if task.reads_own_results {
             self.names.define("_task");
         }
-        let control = |key: &str| {
-            task.loop_control.as_ref().and_then(|control| control.get(key)).and_then(Node::as_str)
+        let loop_control_value = |key: &str| {
+            task.loop_control.as_ref().and_then(|loop_control_value| loop_control_value.get(key)).and_then(Node::as_str)
         };
-        for name in ["loop_var", "index_var"].into_iter().filter_map(control) {
+        for name in ["loop_var", "index_var"].into_iter().filter_map(loop_control_value) {
             self.names.define(name);
         }
         let module = short_name(&task.action.module);
@@ -197,9 +197,9 @@ impl Walk<'_> {
     /// its templates use.
     fn record_notifications(&mut self, node: &Node, play_scope: &mut PlayScope) {
         self.names.read_node(node, self.templates);
-        for one in node.as_list().map_or_else(|| vec![node.clone()], <[Node]>::to_vec) {
-            if let Some(name) = one.as_str().filter(|_| !has_template(&one)) {
-                play_scope.notified.push((name.to_owned(), one.place().clone()));
+        for handler in node.as_list().map_or_else(|| vec![node.clone()], <[Node]>::to_vec) {
+            if let Some(name) = handler.as_str().filter(|_| !has_template(&handler)) {
+                play_scope.notified.push((name.to_owned(), handler.place().clone()));
             }
         }
     }
@@ -208,7 +208,7 @@ impl Walk<'_> {
     fn check_referenced_files(
         &mut self,
         task: &Arc<Task>,
-        search_path: &SearchPath,
+        task_scope: &TaskScope,
         play_scope: &mut PlayScope,
     ) {
         match short_name(&task.action.module) {
@@ -216,42 +216,42 @@ impl Walk<'_> {
                 let file = argument(task, "file").or(task.action.free_form.as_ref());
                 let Some(file) = file else { return };
                 let file_use =
-                    FileUse { what: "task file", kind: "tasks", written: file, task: Some(task) };
+                    FileUse { noun: "task file", kind: "tasks", written: file, task: Some(task) };
                 let known = has_template(file)
-                    .then(|| self.find_files(&file_use, search_path, play_scope))
+                    .then(|| self.find_files(&file_use, task_scope, play_scope))
                     .flatten();
                 let found = known.filter(|files| !files.is_empty()).unwrap_or_else(|| {
-                    self.candidate_files(file, "tasks", search_path, play_scope)
+                    self.candidate_files(file, "tasks", task_scope, play_scope)
                 });
                 if found.is_empty() && !has_template(file) {
                     return self.error(missing_file_error(
                         "task file",
                         file,
-                        &search_directories(search_path, play_scope, "tasks"),
+                        &search_directories(task_scope, play_scope, "tasks"),
                     ));
                 }
                 if found.is_empty() {
                     play_scope.has_dynamic_handlers = true;
-                    if !self.resolve(file, Some(task), search_path, play_scope).is_complete {
+                    if !self.resolve(file, Some(task), task_scope, play_scope).is_complete {
                         self.warn_not_checked("task file", file);
                     }
                 }
                 for file in found.iter().filter(|file| file.is_file()) {
-                    self.check_task_file(file, search_path, play_scope);
+                    self.check_task_file(file, task_scope, play_scope);
                 }
             }
-            "import_role" | "include_role" => self.check_role_call(task, search_path, play_scope),
-            "include_vars" => self.check_include_vars(task, search_path, play_scope),
-            "template" => self.check_template(task, search_path, play_scope),
+            "import_role" | "include_role" => self.check_role_call(task, task_scope, play_scope),
+            "include_vars" => self.check_include_vars(task, task_scope, play_scope),
+            "template" => self.check_template(task, task_scope, play_scope),
             "copy" | "unarchive" | "assemble" | "script" | "patch" => {
-                self.check_source_file(task, search_path, play_scope)
+                self.check_source_file(task, task_scope, play_scope)
             }
             _ => {}
         }
     }
 
     /// Checks that a task's source file exists on the controller.
-    fn check_source_file(&mut self, task: &Task, search_path: &SearchPath, play_scope: &PlayScope) {
+    fn check_source_file(&mut self, task: &Task, task_scope: &TaskScope, play_scope: &PlayScope) {
         let module = short_name(&task.action.module);
         let written = match module {
             "script" => argument(task, "cmd").or(task.action.free_form.as_ref()),
@@ -277,7 +277,7 @@ impl Walk<'_> {
         };
         let text = substitute_known_directories(
             written.as_str().unwrap_or_default(),
-            search_path,
+            task_scope,
             play_scope,
         );
         let Some(name) = file_name(text).filter(|name| !name.is_empty() && !name.contains("://"))
@@ -285,18 +285,18 @@ impl Walk<'_> {
             return;
         };
         if name.contains("{{") || name.contains("{%") {
-            let file_use = FileUse { what: "file", kind: "files", written, task: Some(task) };
+            let file_use = FileUse { noun: "file", kind: "files", written, task: Some(task) };
             for name in self
-                .resolve(written, Some(task), search_path, play_scope)
+                .resolve(written, Some(task), task_scope, play_scope)
                 .names
                 .into_iter()
                 .filter_map(file_name)
             {
-                self.find_file(&name, &file_use, search_path, play_scope);
+                self.find_file(&name, &file_use, task_scope, play_scope);
             }
             return;
         }
-        let dirs = search_directories(search_path, play_scope, "files");
+        let dirs = search_directories(task_scope, play_scope, "files");
         if !may_exist_at_run_time(&name, play_scope)
             && !dirs.iter().any(|dir| dir.join(&name).exists())
         {
@@ -310,17 +310,17 @@ impl Walk<'_> {
     fn check_include_vars(
         &mut self,
         task: &Task,
-        search_path: &SearchPath,
+        task_scope: &TaskScope,
         play_scope: &mut PlayScope,
     ) {
         let written = argument(task, "file")
             .or(task.action.free_form.as_ref())
             .or_else(|| argument(task, "dir"));
         let Some(written) = written else { return };
-        let what = if argument(task, "dir").is_some() { "directory" } else { "variables file" };
+        let noun = if argument(task, "dir").is_some() { "directory" } else { "variables file" };
         let known = self.find_files(
-            &FileUse { what, kind: "vars", written, task: Some(task) },
-            search_path,
+            &FileUse { noun, kind: "vars", written, task: Some(task) },
+            task_scope,
             play_scope,
         );
         if let Some(name) = argument(task, "name").and_then(Node::as_str) {
@@ -329,7 +329,7 @@ impl Walk<'_> {
         }
         let found = known
             .filter(|files| !files.is_empty())
-            .unwrap_or_else(|| self.candidate_files(written, "vars", search_path, play_scope));
+            .unwrap_or_else(|| self.candidate_files(written, "vars", task_scope, play_scope));
         // The file may only be found at run time, or exist only on some systems.
         self.names.has_dynamic_names |= found.is_empty();
         self.has_unknown_effects |= found.is_empty() && has_template(written);
@@ -346,15 +346,15 @@ impl Walk<'_> {
     fn check_template(
         &mut self,
         task: &Task,
-        search_path: &SearchPath,
+        task_scope: &TaskScope,
         play_scope: &mut PlayScope,
     ) {
         let Some(src) = argument(task, "src") else { return };
         let name = src.as_str().unwrap_or_default();
         if has_template(src) {
             let found = self.find_files(
-                &FileUse { what: "template", kind: "templates", written: src, task: Some(task) },
-                search_path,
+                &FileUse { noun: "template", kind: "templates", written: src, task: Some(task) },
+                task_scope,
                 play_scope,
             );
             return found.iter().flatten().for_each(|path| self.check_template_file(path, task));
@@ -362,7 +362,7 @@ impl Walk<'_> {
         if name.is_empty() {
             return;
         }
-        let dirs = search_directories(search_path, play_scope, "templates");
+        let dirs = search_directories(task_scope, play_scope, "templates");
         let Some(path) = dirs.iter().map(|dir| dir.join(name)).find(|path| path.is_file()) else {
             if !may_exist_at_run_time(name, play_scope) {
                 self.error(missing_file_error("template", src, &dirs));

@@ -70,9 +70,10 @@ pub(super) struct PlayScope {
     pub(super) written_files: Vec<super::conflicts::WrittenFile>,
 }
 
-/// The directories and role in which files are searched.
+/// What a task inherits from its enclosing files, roles and blocks: search directories, variables
+/// and conditions.
 #[derive(Clone, Default)]
-pub(super) struct SearchPath {
+pub(super) struct TaskScope {
     /// The directories of the enclosing task files, innermost last.
     pub(super) dirs: Vec<PathBuf>,
     /// The role that is being read.
@@ -93,12 +94,12 @@ pub(super) struct SearchPath {
     pub(super) is_on_controller: bool,
 }
 
-impl SearchPath {
-    /// Returns the search path inside a block or task, with its `when`, `vars` and other keywords
+impl TaskScope {
+    /// Returns the scope inside a block or task, with its `when`, `vars` and other keywords
     /// applied.
-    pub(super) fn within(&self, keywords: &Keywords) -> SearchPath {
+    pub(super) fn within(&self, keywords: &Keywords) -> TaskScope {
         let collections = keywords.other("collections").or(self.collections.as_ref()).cloned();
-        let mut inner = SearchPath {
+        let mut inner = TaskScope {
             conditional: self.conditional || !keywords.when.is_empty(),
             collections,
             ..self.clone()
@@ -110,7 +111,7 @@ impl SearchPath {
         inner.with_variables(&keywords.vars)
     }
 
-    pub(super) fn with_variables(mut self, vars: &Vars) -> SearchPath {
+    pub(super) fn with_variables(mut self, vars: &Vars) -> TaskScope {
         self.variables.extend((!vars.is_empty()).then(|| Arc::new(vars.clone())));
         self
     }
@@ -160,9 +161,9 @@ impl<'a> Walk<'a> {
 
     /// Warns that a role or file with a templated name was not checked, so that the user does not
     /// assume it passed.
-    pub(super) fn warn_not_checked(&mut self, what: &str, name: &Node) {
+    pub(super) fn warn_not_checked(&mut self, noun: &str, name: &Node) {
         let text = format!(
-            "the {what} `{}` was not checked: its name is only known at run time",
+            "the {noun} `{}` was not checked: its name is only known at run time",
             name.as_str().unwrap_or_default()
         );
         self.warning(Diagnostic::input(text).at(name.place()));
@@ -192,7 +193,7 @@ impl<'a> Walk<'a> {
         }
         match self.loader.document(path) {
             Err(error) => self.error(*error),
-            Ok(document) if document.as_ref().is_some_and(holds_tasks) => {
+            Ok(document) if document.as_ref().is_some_and(is_task_list) => {
                 // The including playbook is unknown, and so is the location of its files.
                 self.has_unknown_effects = true;
                 let mut play_scope = PlayScope {
@@ -200,9 +201,9 @@ impl<'a> Walk<'a> {
                     has_dynamic_handlers: true,
                     ..PlayScope::default()
                 };
-                let search_path =
-                    SearchPath { dirs: vec![parent_directory(path)], ..SearchPath::default() };
-                self.check_task_file(path, &search_path, &mut play_scope);
+                let task_scope =
+                    TaskScope { dirs: vec![parent_directory(path)], ..TaskScope::default() };
+                self.check_task_file(path, &task_scope, &mut play_scope);
             }
             Ok(_) => self.check_playbook(path),
         }
@@ -225,11 +226,11 @@ impl<'a> Walk<'a> {
                     let written = import.file.as_str().unwrap_or_default();
                     let play_scope =
                         PlayScope { dir: parent_directory(path), ..PlayScope::default() };
-                    let search_path = SearchPath::default().with_variables(&import.keywords.vars);
-                    let mut file = substitute_known_directories(written, &search_path, &play_scope);
+                    let task_scope = TaskScope::default().with_variables(&import.keywords.vars);
+                    let mut file = substitute_known_directories(written, &task_scope, &play_scope);
                     if file.contains("{{") {
                         file = self
-                            .resolve(&import.file, None, &search_path, &play_scope)
+                            .resolve(&import.file, None, &task_scope, &play_scope)
                             .names
                             .pop()
                             .unwrap_or(file);
@@ -276,7 +277,7 @@ impl<'a> Walk<'a> {
     fn check_play(&mut self, play: &Play, dir: &Path) {
         let mut play_scope = PlayScope { dir: dir.to_path_buf(), ..PlayScope::default() };
         let collections = play.keywords.other("collections").cloned();
-        let search_path = SearchPath {
+        let task_scope = TaskScope {
             dirs: vec![dir.to_path_buf()],
             collections,
             tolerates_failure: play
@@ -284,7 +285,7 @@ impl<'a> Walk<'a> {
                 .other("ignore_errors")
                 .is_some_and(|node| node.raw().truthy()),
             is_on_controller: runs_on_controller(&play.keywords, Some(&play.hosts)),
-            ..SearchPath::default()
+            ..TaskScope::default()
         };
         play_scope.variables.extend(play.keywords.vars.iter().cloned());
         self.module_defaults.clear();
@@ -297,21 +298,21 @@ impl<'a> Walk<'a> {
             play_scope.variables.remove(prompt);
         }
         for node in &play.vars_files {
-            self.check_vars_files_entry(node, &search_path, &mut play_scope);
+            self.check_vars_files_entry(node, &task_scope, &mut play_scope);
         }
         for node in
             [&play.serial, &play.strategy, &play.order, &play.gather_facts].into_iter().flatten()
         {
             self.names.read_node(node, self.templates);
         }
-        self.check_items(&play.pre_tasks, &search_path, &mut play_scope);
+        self.check_items(&play.pre_tasks, &task_scope, &mut play_scope);
         for role_use in &play.roles {
-            self.check_role_use(role_use, &search_path, &mut play_scope);
+            self.check_role_use(role_use, &task_scope, &mut play_scope);
         }
         for items in [&play.tasks, &play.post_tasks] {
-            self.check_items(items, &search_path, &mut play_scope);
+            self.check_items(items, &task_scope, &mut play_scope);
         }
-        self.check_handlers(&play.handlers, &search_path, &mut play_scope);
+        self.check_handlers(&play.handlers, &task_scope, &mut play_scope);
         self.check_notified(play_scope);
     }
 
@@ -319,11 +320,11 @@ impl<'a> Walk<'a> {
     pub(super) fn check_handlers(
         &mut self,
         items: &[Item],
-        search_path: &SearchPath,
+        task_scope: &TaskScope,
         play_scope: &mut PlayScope,
     ) {
-        self.collect_handler_names(items, search_path, play_scope);
-        self.check_items(items, search_path, play_scope);
+        self.collect_handler_names(items, task_scope, play_scope);
+        self.check_items(items, task_scope, play_scope);
     }
 
     /// Collects the names and `listen` topics of handlers into `play_scope`, and sets `has_dynamic_handlers` if
@@ -331,7 +332,7 @@ impl<'a> Walk<'a> {
     fn collect_handler_names(
         &mut self,
         items: &[Item],
-        search_path: &SearchPath,
+        task_scope: &TaskScope,
         play_scope: &mut PlayScope,
     ) {
         let mut pending: Vec<&Item> = items.iter().collect();
@@ -350,7 +351,7 @@ impl<'a> Walk<'a> {
                     }
                     match short_name(&task.action.module) {
                         "import_tasks" => {
-                            self.collect_imported_handler_names(task, search_path, play_scope)
+                            self.collect_imported_handler_names(task, task_scope, play_scope)
                         }
                         // An include may add handlers whose names are only known at run time.
                         module => play_scope.has_dynamic_handlers |= module.starts_with("include"),
@@ -364,16 +365,16 @@ impl<'a> Walk<'a> {
     fn collect_imported_handler_names(
         &mut self,
         task: &Task,
-        search_path: &SearchPath,
+        task_scope: &TaskScope,
         play_scope: &mut PlayScope,
     ) {
         let Some(file) = argument(task, "file").or(task.action.free_form.as_ref()) else { return };
-        for path in self.candidate_files(file, "handlers", search_path, play_scope) {
+        for path in self.candidate_files(file, "handlers", task_scope, play_scope) {
             let (items, _) = self.loader.survey_tasks(&path);
-            let mut search_path = search_path.clone();
-            search_path.dirs.push(parent_directory(&path));
+            let mut task_scope = task_scope.clone();
+            task_scope.dirs.push(parent_directory(&path));
             if play_scope.handler_files_read.insert(path) {
-                self.collect_handler_names(&items, &search_path, play_scope);
+                self.collect_handler_names(&items, &task_scope, play_scope);
             }
         }
     }
@@ -387,15 +388,15 @@ impl<'a> Walk<'a> {
             // `role : handler` refers to a handler in a role.
             let short = name.rsplit_once(" : ").map_or(name.as_str(), |(_, short)| short);
             if !play_scope.handlers.contains(name) && !play_scope.handlers.contains(short) {
-                let found =
+                let problem =
                     Diagnostic::input(format!("no handler is named `{name}` or listens to it"))
                         .at(place);
-                let found = found.nearest(name, play_scope.handlers.iter().map(String::as_str));
+                let problem = problem.nearest(name, play_scope.handlers.iter().map(String::as_str));
                 match play_scope.is_standalone_role {
                     true => self.warning(
-                        found.note("unless the play or another role in it defines the handler"),
+                        problem.note("unless the play or another role in it defines the handler"),
                     ),
-                    false => self.error(found),
+                    false => self.error(problem),
                 }
             }
         }
@@ -434,7 +435,7 @@ impl<'a> Walk<'a> {
     fn check_vars_files_entry(
         &mut self,
         node: &Node,
-        search_path: &SearchPath,
+        task_scope: &TaskScope,
         play_scope: &mut PlayScope,
     ) {
         let choices = node.as_list().map_or_else(|| vec![node.clone()], <[Node]>::to_vec);
@@ -442,16 +443,16 @@ impl<'a> Walk<'a> {
         for choice in &choices {
             self.names.read_node(choice, self.templates);
             let file_use =
-                FileUse { what: "variables file", kind: "vars", written: choice, task: None };
+                FileUse { noun: "variables file", kind: "vars", written: choice, task: None };
             let known = if choices.len() == 1 && has_template(choice) {
-                self.find_files(&file_use, search_path, play_scope)
+                self.find_files(&file_use, task_scope, play_scope)
             } else {
                 None
             };
             let is_certain = choices.len() == 1 && (known.is_some() || !has_template(choice));
             let files = known
                 .filter(|files| !files.is_empty())
-                .unwrap_or_else(|| self.candidate_files(choice, "vars", search_path, play_scope));
+                .unwrap_or_else(|| self.candidate_files(choice, "vars", task_scope, play_scope));
             found |= !files.is_empty() || has_template(choice);
             self.has_unknown_effects |= files.is_empty() && !is_certain;
             for file in files.iter().filter(|file| file.is_file()) {
@@ -472,7 +473,7 @@ impl<'a> Walk<'a> {
             self.error(missing_file_error(
                 "variables file",
                 first,
-                &search_directories(search_path, play_scope, "vars"),
+                &search_directories(task_scope, play_scope, "vars"),
             ));
         }
     }
@@ -483,13 +484,13 @@ impl<'a> Walk<'a> {
         &mut self,
         node: &Node,
         kind: &str,
-        search_path: &SearchPath,
+        task_scope: &TaskScope,
         play_scope: &PlayScope,
     ) -> Vec<PathBuf> {
         let Some(text) = node.as_str() else { return Vec::new() };
-        let text = substitute_known_directories(text, search_path, play_scope);
+        let text = substitute_known_directories(text, task_scope, play_scope);
         if !text.contains("{{") {
-            let found = search_directories(search_path, play_scope, kind)
+            let found = search_directories(task_scope, play_scope, kind)
                 .iter()
                 .map(|dir| dir.join(&text))
                 .find(|path| path.exists());
@@ -497,7 +498,7 @@ impl<'a> Walk<'a> {
         }
         let found = literal_parts(&text)
             .map(|parts| {
-                self.files_matching(&parts, &dedicated_dirs(kind, search_path, play_scope))
+                self.files_matching(&parts, &dedicated_dirs(kind, task_scope, play_scope))
             })
             .unwrap_or_default();
         self.names.has_dynamic_names |= found.is_empty();
@@ -528,11 +529,11 @@ impl<'a> Walk<'a> {
 /// Substitutes `{{ playbook_dir }}` and `{{ role_path }}`, which are known before the run.
 pub(super) fn substitute_known_directories(
     text: &str,
-    search_path: &SearchPath,
+    task_scope: &TaskScope,
     play_scope: &PlayScope,
 ) -> String {
     let mut text = text.to_owned();
-    let role = search_path.role.as_ref().map(|role| role.path.display().to_string());
+    let role = task_scope.role.as_ref().map(|role| role.path.display().to_string());
     for (name, folder) in
         [("playbook_dir", Some(play_scope.dir.display().to_string())), ("role_path", role)]
     {
@@ -546,18 +547,18 @@ pub(super) fn substitute_known_directories(
 }
 
 /// Returns the directories dedicated to files of one kind.
-fn dedicated_dirs(kind: &str, search_path: &SearchPath, play_scope: &PlayScope) -> Vec<PathBuf> {
-    let primary_dir = match &search_path.role {
+fn dedicated_dirs(kind: &str, task_scope: &TaskScope, play_scope: &PlayScope) -> Vec<PathBuf> {
+    let primary_dir = match &task_scope.role {
         Some(role) => role.path.join(kind),
         None => play_scope.dir.join(kind),
     };
     let including_dir =
-        search_path.dirs.last().cloned().filter(|dir| *dir != primary_dir && kind == "tasks");
+        task_scope.dirs.last().cloned().filter(|dir| *dir != primary_dir && kind == "tasks");
     std::iter::once(primary_dir).chain(including_dir).collect()
 }
 
 /// Returns true if a document is a list of tasks rather than plays.
-fn holds_tasks(document: &Node) -> bool {
+fn is_task_list(document: &Node) -> bool {
     let is_play = |node: &Node| {
         ["hosts", "import_playbook", "ansible.builtin.import_playbook"]
             .iter()
@@ -580,26 +581,26 @@ pub(super) fn parent_directory(path: &Path) -> PathBuf {
 /// Returns the search directories for a kind of file: `vars`, `templates`, `files`, `tasks` or
 /// `handlers`.
 pub(super) fn search_directories(
-    search_path: &SearchPath,
+    task_scope: &TaskScope,
     play_scope: &PlayScope,
     kind: &str,
 ) -> Vec<PathBuf> {
-    let role = search_path.role.as_ref().map(|role| role.path.as_path());
+    let role = task_scope.role.as_ref().map(|role| role.path.as_path());
     match kind {
-        "tasks" | "handlers" => search::task_folders(role, &search_path.dirs, &play_scope.dir),
+        "tasks" | "handlers" => search::task_folders(role, &task_scope.dirs, &play_scope.dir),
         _ => search::folders(
             kind,
-            role.into_iter().chain(search_path.outer_roles.iter().rev().map(PathBuf::as_path)),
-            &search_path.dirs,
+            role.into_iter().chain(task_scope.outer_roles.iter().rev().map(PathBuf::as_path)),
+            &task_scope.dirs,
             Some(&play_scope.dir),
         ),
     }
 }
 
 /// The error for a file that was not found.
-pub(super) fn missing_file_error(what: &str, node: &Node, dirs: &[PathBuf]) -> Diagnostic {
+pub(super) fn missing_file_error(noun: &str, node: &Node, dirs: &[PathBuf]) -> Diagnostic {
     let name = node.as_str().unwrap_or_default();
-    let error = Diagnostic::input(format!("the {what} `{name}` does not exist")).at(node.place());
+    let error = Diagnostic::input(format!("the {noun} `{name}` does not exist")).at(node.place());
     let similar_name = dirs.iter().find_map(|dir| language::files::near(&dir.join(name)));
     let error = error.note(format!("looked in {}", language::files::listed(dirs)));
     similar_name

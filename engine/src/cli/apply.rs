@@ -120,7 +120,7 @@ pub(super) struct Apply {
     profile: ProfileOptions,
     /// True if the apply runs as part of another command.
     #[arg(skip)]
-    is_part: bool,
+    is_nested: bool,
 }
 
 impl Apply {
@@ -148,7 +148,7 @@ impl Apply {
             rules: RuleOptions::default(),
             prune: PruneOptions::default(),
             profile: ProfileOptions::default(),
-            is_part: true,
+            is_nested: true,
         }
     }
 
@@ -188,7 +188,7 @@ impl Apply {
             if machines.show_plan(self.rules.is_empty())? == PendingMachineChanges::Boot {
                 return Ok(EXIT_DONE);
             }
-        } else if !self.is_part
+        } else if !self.is_nested
             && let Some(code) = MachineScope::for_session(&session)?.bring_up(self.yes)?
         {
             return Ok(code);
@@ -241,7 +241,7 @@ impl Apply {
             });
         }
         self.warn_if_no_terminal();
-        if !self.is_part {
+        if !self.is_nested {
             session.record_command_for_takeover();
         }
         let mut outcome = self.apply_and_report(&session, reviewed.clone(), &[]);
@@ -292,7 +292,8 @@ impl Apply {
         EXIT_REJECTED
     }
 
-    /// Applies only the changes of a plan that the caller has shown and, if necessary, had confirmed.
+    /// Applies only the changes of a plan that the caller has shown and, if necessary, had
+    /// confirmed. `unreported` lists the actions that tasks take without reporting a change.
     pub(super) fn apply_shown_plan(
         &self,
         session: &Session,
@@ -561,7 +562,7 @@ impl Apply {
     }
 }
 
-/// A plan that an apply is held to.
+/// A plan that restricts an apply to the changes that it lists.
 #[derive(Clone)]
 struct Reviewed {
     plan: plan::Plan,
@@ -572,7 +573,7 @@ struct Reviewed {
     fail_on: Vec<ChangeClass>,
 }
 
-/// How a plan came to be applied.
+/// How a plan was approved.
 #[derive(Clone, Copy, PartialEq, Eq)]
 enum Consent {
     /// It was saved earlier.

@@ -20,7 +20,7 @@ use transport::bus::{
 #[derive(Debug, clap::Args)]
 pub(super) struct Worker {
     #[command(flatten)]
-    place: BusOptions,
+    options: BusOptions,
     /// Serve hosts whose `engine_site` variable has this value [default: hosts without a site]
     #[arg(long, value_name = "SITE")]
     site: Option<String>,
@@ -47,7 +47,7 @@ pub(super) struct BusOptions {
 #[derive(Debug, clap::Args)]
 pub(super) struct Bus {
     #[command(subcommand)]
-    what: BusCommand,
+    command: BusCommand,
 }
 
 #[derive(Debug, clap::Subcommand)]
@@ -68,7 +68,7 @@ enum BusCommand {
 
 impl Worker {
     pub(super) fn run(self) -> CommandResult {
-        run_worker(self.place, ServedHosts::Site(self.site))
+        run_worker(self.options, ServedHosts::Site(self.site))
     }
 }
 
@@ -89,7 +89,7 @@ pub(super) fn run_worker(options: BusOptions, served_hosts: ServedHosts) -> Comm
 
 impl Bus {
     pub(super) fn run(self) -> CommandResult {
-        match self.what {
+        match self.command {
             BusCommand::Key { folder, name } => {
                 let folder = BusFolder::new(folder);
                 let key = folder.public_key().map_err(|error| vec![*error])?;

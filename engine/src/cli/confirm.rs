@@ -26,9 +26,9 @@ pub(super) fn ask_confirmation(question: &str) -> bool {
     answer.is_some_and(|line| line.trim() == "yes")
 }
 
-/// Lists the unreported actions of a plan that was printed to stdout, and asks the user to confirm
-/// the plan. Repeats the summary if stdout is not a terminal. Fails if the plan could not be
-/// printed.
+/// Asks the user to confirm a plan that was printed to stdout, after listing the actions that its
+/// tasks take without reporting a change (`unreported`). Repeats the summary if stdout is not a
+/// terminal. Fails if the plan could not be printed.
 pub(super) fn confirm_plan(
     question: &str,
     plan: &Plan,

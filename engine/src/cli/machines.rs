@@ -214,14 +214,14 @@ impl MachineScope {
         Ok(plans)
     }
 
-    /// Returns the plans that are not empty for bringing the machines up.
+    /// Returns the non-empty plans that bring the machines up.
     fn pending_plans(&self) -> Result<Vec<Plan<'_>>, Vec<Diagnostic>> {
         let mut plans = self.plans(Plan::up)?;
         plans.retain(|plan| !plan.is_empty());
         Ok(plans)
     }
 
-    /// Returns the plans that are not empty for removing the machines.
+    /// Returns the non-empty plans that remove the machines.
     pub(super) fn removals(&self) -> Result<Vec<Plan<'_>>, Vec<Diagnostic>> {
         let mut plans =
             self.plans(|cluster, selection| Plan::destroy(&cluster.store, selection))?;
@@ -481,6 +481,7 @@ pub(super) fn apply(plans: &[Plan<'_>]) -> CommandResult {
     Ok(EXIT_DONE)
 }
 
+/// Removes the machines whose inventory file no longer exists.
 fn destroy_abandoned(yes: bool) -> CommandResult {
     let stores = Store::all()?;
     let mut plans = Vec::new();

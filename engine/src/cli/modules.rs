@@ -63,7 +63,7 @@ impl BuiltinModule {
             .map(BuiltinModule::Module)
             .chain(documented().map(BuiltinModule::Action))
             .collect();
-        all.sort_by_key(|known| known.name());
+        all.sort_by_key(|builtin| builtin.name());
         all
     }
     /// Looks up a controller action or, failing that, a module by its short or fully qualified
@@ -96,8 +96,8 @@ impl BuiltinModule {
         match (format, self) {
             (Format::Text, BuiltinModule::Module(module)) => module_reference(module),
             (Format::Text, BuiltinModule::Action(action)) => action_reference(action),
-            (Format::Json, known) => to_pretty_json(&known.json()),
-            (Format::Markdown, known) => markdown::page(&known.json()),
+            (Format::Json, builtin) => to_pretty_json(&builtin.json()),
+            (Format::Markdown, builtin) => markdown::page(&builtin.json()),
         }
     }
 }
@@ -109,21 +109,21 @@ fn to_pretty_json(json: &serde_json::Value) -> String {
 impl Modules {
     pub(super) fn run(&self) -> CommandResult {
         let format = if self.json { Format::Json } else { self.format };
-        let named = match &self.name {
+        let selected = match &self.name {
             Some(name) => {
                 vec![BuiltinModule::named(name).ok_or_else(|| vec![unknown_module_error(name)])?]
             }
             None => BuiltinModule::all(),
         };
         if let Some(folder) = &self.out {
-            return write_pages(folder, &named, format);
+            return write_pages(folder, &selected, format);
         }
-        print(&match (&named[..], format) {
-            ([known], _) => known.page(format),
+        print(&match (&selected[..], format) {
+            ([builtin], _) => builtin.page(format),
             (all, Format::Text) => format_list(all),
-            (all, Format::Json) => to_pretty_json(&all.iter().map(|known| known.json()).collect()),
+            (all, Format::Json) => to_pretty_json(&all.iter().map(|builtin| builtin.json()).collect()),
             (all, Format::Markdown) => {
-                markdown::index(all.iter().map(|known| (known.name(), first_sentence(known.doc()))))
+                markdown::index(all.iter().map(|builtin| (builtin.name(), first_sentence(builtin.doc()))))
             }
         });
         Ok(EXIT_DONE)
@@ -131,36 +131,36 @@ impl Modules {
 }
 
 /// Writes a page for each module, plus an index for Markdown.
-fn write_pages(folder: &Path, named: &[BuiltinModule], format: Format) -> CommandResult {
-    let failed = |path: &Path, why: std::io::Error| {
+fn write_pages(folder: &Path, selected: &[BuiltinModule], format: Format) -> CommandResult {
+    let write_error = |path: &Path, why: std::io::Error| {
         vec![Diagnostic::input(format!("cannot write {}: {why}", path.display()))]
     };
-    std::fs::create_dir_all(folder).map_err(|why| failed(folder, why))?;
-    let mut pages: Vec<(PathBuf, String)> = named
+    std::fs::create_dir_all(folder).map_err(|why| write_error(folder, why))?;
+    let mut pages: Vec<(PathBuf, String)> = selected
         .iter()
-        .map(|known| {
+        .map(|builtin| {
             (
-                folder.join(format!("{}.{}", known.name(), format.file_extension())),
-                known.page(format),
+                folder.join(format!("{}.{}", builtin.name(), format.file_extension())),
+                builtin.page(format),
             )
         })
         .collect();
     if format == Format::Markdown {
         let index =
-            markdown::index(named.iter().map(|known| (known.name(), first_sentence(known.doc()))));
+            markdown::index(selected.iter().map(|builtin| (builtin.name(), first_sentence(builtin.doc()))));
         pages.push((folder.join("README.md"), index));
     }
     for (path, text) in &pages {
-        language::files::write::shared(path, text.as_bytes()).map_err(|why| failed(path, why))?;
+        language::files::write::shared(path, text.as_bytes()).map_err(|why| write_error(path, why))?;
     }
     Ok(EXIT_DONE)
 }
 
 /// Formats one line per module: its name and the first sentence of its description.
 fn format_list(all: &[BuiltinModule]) -> String {
-    let width = all.iter().map(|known| known.name().len()).max().unwrap_or(0);
-    all.iter().fold(String::new(), |mut out, known| {
-        let _ = writeln!(out, "{:width$}  {}", known.name(), first_sentence(known.doc()));
+    let width = all.iter().map(|builtin| builtin.name().len()).max().unwrap_or(0);
+    all.iter().fold(String::new(), |mut out, builtin| {
+        let _ = writeln!(out, "{:width$}  {}", builtin.name(), first_sentence(builtin.doc()));
         out
     })
 }
@@ -195,8 +195,8 @@ fn action_json(action: &Action) -> serde_json::Value {
 pub(in crate::cli) fn first_sentence(doc: &str) -> String {
     let line = doc.trim().lines().next().unwrap_or_default();
     // Require a capital letter after the full stop, so that "e.g." does not end the sentence.
-    let starts = |at: &usize| line[at + 2..].starts_with(char::is_uppercase);
-    let end = line.match_indices(". ").map(|(at, _)| at).find(starts);
+    let starts_sentence = |at: &usize| line[at + 2..].starts_with(char::is_uppercase);
+    let end = line.match_indices(". ").map(|(at, _)| at).find(starts_sentence);
     end.map_or(line, |at| &line[..=at]).to_string()
 }
 
@@ -286,17 +286,17 @@ fn format_default(source: &str, choices: &[&str]) -> String {
 /// Converts arguments to JSON. Dictionaries with declared keys get nested `options` in the same
 /// format.
 fn arguments_json(arguments: &[Argument]) -> Vec<serde_json::Value> {
-    let one = |a: &Argument| {
-        let mut shown = serde_json::json!({
+    let argument_json = |a: &Argument| {
+        let mut entry = serde_json::json!({
             "name": a.name, "aliases": a.aliases, "type": a.kind.to_string(), "required": a.required,
             "default": a.default.map(|written| format_default(written, a.choices)), "choices": a.choices, "description": a.doc,
         });
         if !a.kind.options().is_empty() {
-            shown["options"] = arguments_json(a.kind.options()).into();
+            entry["options"] = arguments_json(a.kind.options()).into();
         }
-        shown
+        entry
     };
-    arguments.iter().filter(|a| !a.name.starts_with('_')).map(one).collect()
+    arguments.iter().filter(|a| !a.name.starts_with('_')).map(argument_json).collect()
 }
 
 fn module_json(module: &Module) -> serde_json::Value {
@@ -315,7 +315,7 @@ mod tests {
 
     #[test]
     fn defaults_are_shown_as_tasks_write_them() {
-        for (written, choices, shown) in [
+        for (written, choices, entry) in [
             ("Algorithm::Sha1", &["md5", "sha1"][..], "sha1"),
             ("vec![Type::Deb]", &["deb", "deb-src"], "deb"),
             ("vec![200]", &[], "200"),
@@ -330,7 +330,7 @@ mod tests {
             ("PathBuf::from(\"pacman\")", &[], "pacman"),
             ("true", &[], "true"),
         ] {
-            assert_eq!(format_default(written, choices), shown, "{written}");
+            assert_eq!(format_default(written, choices), entry, "{written}");
         }
         for module in MODULES {
             let page = BuiltinModule::Module(module).page(Format::Markdown);

@@ -106,14 +106,14 @@ impl ShowOptions {
         self.format == Format::Text
     }
 
-    /// Prints a plan. `all` adds diff context lines and packages installed as dependencies. `graph`
+    /// Prints a plan. `verbose` adds diff context lines and packages installed as dependencies. `graph`
     /// renders the task graph for HTML output.
     pub(super) fn print(
         &self,
         saved: &Saved,
         extras: &Extras,
         annotations: &Annotations,
-        all: bool,
+        verbose: bool,
         graph: impl FnOnce() -> Option<String>,
     ) {
         let (unreported, host_count) =
@@ -123,7 +123,7 @@ impl ShowOptions {
             Format::Text => {
                 let undo = annotations.undo.as_ref();
                 undo.map(undo::format_heading).unwrap_or_default()
-                    + &text::render_overview(&overview, Style::stdout(all))
+                    + &text::render_overview(&overview, Style::stdout(verbose))
                     + &undo.map(undo::format_summary).unwrap_or_default()
                     + &format_commit_line(extras)
                     + &unreported::text(unreported, host_count, Paint::stdout())
@@ -276,7 +276,7 @@ pub(super) fn saved_message(path: &Path, plan: &plan::Plan, is_rejected: bool) -
     }
 }
 
-/// Plans the session's playbooks against the hosts' overlays, passes the plan and its extras to
+/// Plans the session's playbooks without changing any host, passes the plan and its metadata to
 /// `show`, and prints any failures. Returns the result of `show` and the run.
 pub(super) fn run_plan<T>(
     session: &Session,

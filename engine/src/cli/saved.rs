@@ -207,7 +207,7 @@ pub(super) struct ReviewedPlan {
     pub(super) session: Session,
     /// Hosts whose state no longer matches the reviewed plan.
     pub(super) stale: Vec<String>,
-    /// For the plan of an undo: its scope, and what it would leave undone now.
+    /// For the plan of an undo: its scope, and what it could not revert now.
     pub(super) undo: Option<(Arc<Undo>, UndoSummary)>,
 }
 
@@ -339,7 +339,7 @@ pub(super) fn load_and_validate(
     Ok(ReviewedPlan { session, stale: stale_hosts, plan: planned, saved, extras, undo })
 }
 
-/// Writes a plan back to its file, unless the file has been removed or now holds another plan.
+/// Writes a plan back to its file, unless the file has been removed or now contains another plan.
 pub(super) fn update_plan_file(
     path: &Path,
     saved: &Saved,

@@ -73,12 +73,12 @@ impl Serve {
         let program = std::env::current_exe()
             .map_err(|e| system_error("cannot find the path of this executable", &e))?;
         // Make the path absolute, because jobs run in a different directory.
-        let keys = self
+        let bus_folder = self
             .bus_folder
             .as_ref()
             .map(|folder| std::path::absolute(folder).unwrap_or_else(|_| folder.clone()));
         let bus =
-            self.bus.clone().map(|servers| BusAddress { servers, folder: BusFolder::new(keys) });
+            self.bus.clone().map(|servers| BusAddress { servers, folder: BusFolder::new(bus_folder) });
         if let Some(job) = jobs.iter().find(|job| job.kind == JobKind::TakeOver && bus.is_none()) {
             let error = Diagnostic::input(format!(
                 "the job `{}` needs a message bus to find the runs of other controllers",
@@ -89,7 +89,7 @@ impl Serve {
             ]);
         }
         runtime()?.block_on(async {
-            let (end, shutdown_requested) = watch::channel(false);
+            let (shutdown_sender, shutdown_requested) = watch::channel(false);
             let server = Arc::new(Server {
                 folder,
                 program,
@@ -121,7 +121,7 @@ impl Serve {
             if let [Ok(terminate), Ok(interrupt)] = &mut signals {
                 tokio::select! { _ = terminate.recv() => {}, _ = interrupt.recv() => {} }
             }
-            let _ = end.send(true);
+            let _ = shutdown_sender.send(true);
             for job in running {
                 let _ = job.await;
             }
@@ -130,8 +130,8 @@ impl Serve {
     }
 }
 
-fn system_error(what: &str, error: &std::io::Error) -> Vec<Diagnostic> {
-    vec![Diagnostic::new(Kind::System, what).note(error.to_string())]
+fn system_error(summary: &str, error: &std::io::Error) -> Vec<Diagnostic> {
+    vec![Diagnostic::new(Kind::System, summary).note(error.to_string())]
 }
 
 /// Accepts HTTP connections forever, and answers each with the Prometheus metrics or the health
@@ -157,7 +157,7 @@ async fn run_on_schedule(server: Arc<Server>, job: Job) {
     let mut shutdown_requested = server.shutdown_requested.clone();
     loop {
         tokio::select! {
-            _ = shutdown_requested.wait_for(|ends| *ends) => return,
+            _ = shutdown_requested.wait_for(|is_requested| *is_requested) => return,
             _ = ticker.tick() => {}
         }
         server.run_job_once(&job).await;

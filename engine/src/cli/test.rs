@@ -137,7 +137,7 @@ impl TestRun<'_> {
         Session::open(&self.test.hosts, &self.test.playbook, &self.connection, true)
     }
 
-    /// Applies the playbooks. The verdict contains a summary of the changes, or the failures.
+    /// Applies the playbooks. The result contains a summary of the changes, or the failures.
     fn check_apply(&mut self) -> Result<StepResult, Vec<Diagnostic>> {
         let (plan, run, failures) = apply_quietly(&self.session)?;
         // Each become user has a separate ledger, so later steps need `become` too.
@@ -186,11 +186,11 @@ impl TestRun<'_> {
         if run_exit_code(&run) != EXIT_DONE {
             return Ok(Err(failures));
         }
-        let left = self.drift()?;
-        if left.totals().any() {
+        let remaining_drift = self.drift()?;
+        if remaining_drift.totals().any() {
             return Ok(Err(format!(
                 "still not as declared:\n{}",
-                text::changes(&left, Paint::stdout())
+                text::changes(&remaining_drift, Paint::stdout())
             )));
         }
         let count: usize = injected_drift.iter().map(|host_drift| host_drift.changes.len()).sum();

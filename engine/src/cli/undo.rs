@@ -169,7 +169,7 @@ impl Undo {
     /// Returns true if `--yes` is given or the user confirms the plan.
     ///
     /// # Errors
-    /// Fails if there is no terminal. Which run is the last one is rarely known to a script.
+    /// Fails if there is no terminal. A script rarely knows which run was the last.
     fn confirm(&self, shown: &ShownPlan) -> Result<bool, Vec<Diagnostic>> {
         if self.yes {
             return Ok(true);
@@ -205,7 +205,7 @@ pub(super) fn restore_scope(
     Ok(scope)
 }
 
-/// Plans an undo, and prints the plan with what it leaves undone.
+/// Plans an undo, and prints the plan and the changes that cannot be reverted.
 fn show_plan(session: &Session, scope: &Scope) -> Result<ShownPlan, Vec<Diagnostic>> {
     let ((plan, extras, summary), run) =
         run_plan(session, &ProfileOptions::default(), |plan, extras| {
@@ -254,7 +254,7 @@ fn format_section(heading: &str, entries: &[String]) -> String {
     format!("\n{heading}\n{}", lines.concat())
 }
 
-/// Lists what an applied undo has left undone, and returns its result.
+/// Prints the changes that a finished undo did not revert, and returns its result.
 pub(super) fn report_end(scope: &Scope, outcome: CommandResult) -> CommandResult {
     let summary = scope.take_summary();
     let heading = Paint::stderr().yellow("The undo is partial. Not undone:");
@@ -262,7 +262,7 @@ pub(super) fn report_end(scope: &Scope, outcome: CommandResult) -> CommandResult
     outcome.map(|code| exit_code(code, &summary))
 }
 
-/// A partial undo does not exit with success.
+/// Returns `code`, or `EXIT_PENDING` if a successful undo could not revert every change.
 fn exit_code(code: u8, summary: &UndoSummary) -> u8 {
     if code == EXIT_DONE && !summary.remains.is_empty() { EXIT_PENDING } else { code }
 }
@@ -272,8 +272,8 @@ impl UndoOnFailure {
     /// the whole run. The apply's own failure remains the command's result.
     pub(super) fn revert(self, apply: &Apply, session: &Session, run: &Run, has_error: bool) {
         let mut hosts = run.progress.counts();
-        let is_lost = |exit: Option<HostExit>| exit.is_some_and(|exit| exit != HostExit::Ended);
-        let has_failed = has_error || hosts.iter().any(|(_, _, exit)| is_lost(*exit));
+        let is_failure = |exit: Option<HostExit>| exit.is_some_and(|exit| exit != HostExit::Ended);
+        let has_failed = has_error || hosts.iter().any(|(_, _, exit)| is_failure(*exit));
         hosts.retain(|(_, _, exit)| match self {
             UndoOnFailure::Failed => *exit == Some(HostExit::Failed),
             UndoOnFailure::All => has_failed,

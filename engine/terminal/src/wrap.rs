@@ -33,6 +33,8 @@ fn wrap(text: &str, width: usize) -> String {
     text.split('\n').map(|line| wrap_line(line, width)).collect::<Vec<_>>().join("\n")
 }
 
+/// Wraps one line between words, and indents its continuation lines. Quoted source code and program
+/// output are left unchanged.
 fn wrap_line(line: &str, width: usize) -> String {
     let plain = without_colours(line);
     if plain.chars().count() <= width || is_quotation(&plain) {

@@ -25,7 +25,7 @@ pub struct Search {
 impl Api {
     /// Returns the base URL of the server's role API (v1), or fails if it has none.
     fn roles_url(&self) -> Result<String> {
-        self.roots()?.roles.ok_or_else(|| {
+        self.base_urls()?.roles.ok_or_else(|| {
             Box::new(self.unexpected_response(&self.server.url, "it has no API for roles"))
         })
     }
@@ -165,8 +165,8 @@ impl Api {
     ///
     /// # Errors
     /// Fails if the server rejects the request.
-    pub fn remove_integration(&self, number: u64) -> Result<()> {
-        self.send("DELETE", &format!("{}notification_secrets/{number}/", self.roles_url()?), &[])
+    pub fn remove_integration(&self, id: u64) -> Result<()> {
+        self.send("DELETE", &format!("{}notification_secrets/{id}/", self.roles_url()?), &[])
             .map(drop)
     }
 
@@ -196,7 +196,7 @@ impl Api {
     /// Fails if the server has no such import.
     pub fn imports(&self, query: &ImportQuery<'_>) -> Result<Vec<Json>> {
         match query {
-            ImportQuery::Number(number) => self.import(u128::from(*number)),
+            ImportQuery::Number(id) => self.import(u128::from(*id)),
             // By default, the oldest import comes first.
             ImportQuery::Of(user, repository) => self.find_imports(&format!(
                 "github_user={}&github_repo={}&order_by=-created",
@@ -214,6 +214,7 @@ impl Api {
         self.find_imports(&format!("id={id}"))
     }
 
+    /// Returns the role imports that match a URL query string, and fails if there are none.
     fn find_imports(&self, query: &str) -> Result<Vec<Json>> {
         let json =
             self.server.json(&format!("{}imports?{query}", self.roles_url()?))?.unwrap_or_default();

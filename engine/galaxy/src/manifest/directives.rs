@@ -67,6 +67,7 @@ struct Rule {
 }
 
 impl Rule {
+    /// Returns true if the rule applies to a path, given as its components.
     fn matches(&self, path: &[&str]) -> bool {
         let all_match = |patterns: &[String], names: &[&str]| {
             patterns.len() == names.len()

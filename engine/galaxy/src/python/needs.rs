@@ -2,7 +2,7 @@
 
 use std::path::{Path, PathBuf};
 
-/// The directories of a project, role or collection that hold modules and plugins.
+/// The directories of a project, role or collection that contain modules and plugins.
 const CODE_DIRECTORIES: [&str; 7] = [
     "plugins",
     "library",
@@ -25,6 +25,7 @@ pub fn imports_ansible(directory: &Path) -> bool {
         .any(|base| CODE_DIRECTORIES.iter().any(|name| has_import(&base.join(name), MAX_DEPTH)))
 }
 
+/// Returns true if a Python file within `depth` levels of a directory imports `ansible`.
 fn has_import(directory: &Path, depth: usize) -> bool {
     let imports = |text: String| text.contains("from ansible") || text.contains("import ansible");
     entries(directory).iter().any(|path| {

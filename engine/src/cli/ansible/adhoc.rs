@@ -61,7 +61,7 @@ pub(super) struct AdHocOptions {
 #[derive(Debug, clap::Args)]
 pub(crate) struct RunTask {
     #[command(flatten)]
-    at: AdHocOptions,
+    options: AdHocOptions,
     /// Run this module instead of a command
     #[arg(short = 'm', long, value_name = "MODULE")]
     module: Option<String>,
@@ -84,7 +84,7 @@ pub(crate) struct RunTask {
 #[command(name = "ansible", version = super::VERSION, max_term_width = 100)]
 pub(crate) struct AdHoc {
     #[command(flatten)]
-    at: AdHocOptions,
+    options: AdHocOptions,
     /// Module to run [default: the `module_name` setting, or `command`]
     #[arg(short = 'm', long = "module-name", value_name = "MODULE")]
     module: Option<String>,
@@ -178,7 +178,7 @@ impl RunTask {
             }
             (Some(module), []) => json!({ module: null }),
             (Some(module), words) => json!({ module: parse_module_arguments(module, words) }),
-            (None, []) if self.at.list_hosts => json!({ "ping": null }),
+            (None, []) if self.options.list_hosts => json!({ "ping": null }),
             (None, []) => {
                 let error =
                     Diagnostic::new(language::diagnostic::Kind::Usage, "there is nothing to run");
@@ -189,10 +189,10 @@ impl RunTask {
             (None, [line]) => json!({ "shell": { "cmd": line } }),
             (None, words) => json!({ "command": { "argv": words, "expand_argument_vars": false } }),
         };
-        let mut session = self.at.open_session("engine run", None, task, false)?;
+        let mut session = self.options.open_session("engine run", None, task, false)?;
         session.disable_ledger();
         Ok(self
-            .at
+            .options
             .execute(&session, false, None)?
             .map_or(language::diagnostic::EXIT_DONE, |run| crate::cli::plan::run_exit_code(&run)))
     }
@@ -215,14 +215,14 @@ fn parse_module_arguments(module: &str, words: &[String]) -> Json {
 impl AdHoc {
     /// Creates the command from a module and its arguments, as given by `-m` and `-a`.
     pub(super) fn for_module(
-        at: AdHocOptions,
+        options: AdHocOptions,
         module: &str,
         args: &str,
         playbook_dir: Option<PathBuf>,
     ) -> AdHoc {
         let module = Some(module.to_owned());
         AdHoc {
-            at,
+            options,
             module,
             args: args.to_owned(),
             playbook_dir,
@@ -255,7 +255,7 @@ impl AdHoc {
         let short = playbook::short_name(&module);
         if matches!(short, "command" | "shell" | "raw" | "script")
             && self.args(&config).trim().is_empty()
-            && !self.at.list_hosts
+            && !self.options.list_hosts
         {
             eprint(&format!("[ERROR]: No argument passed to {module} module\n"));
             return Ok(EXIT_OPTIONS_ERROR);
@@ -268,7 +268,7 @@ impl AdHoc {
     pub(super) fn execute(&self) -> Result<Option<Arc<Run>>, Vec<Diagnostic>> {
         let config = Config::read();
         let module = self.module(&config);
-        let mut session = self.at.open_session(
+        let mut session = self.options.open_session(
             "Ansible Ad-Hoc",
             self.playbook_dir.as_deref(),
             self.build_task(&module, &self.args(&config)),
@@ -279,7 +279,7 @@ impl AdHoc {
             session.flush_cache();
         }
         let setting = config.text("ANSIBLE_STDOUT_CALLBACK", "defaults", "stdout_callback");
-        self.at.execute(&session, setting.as_deref() == Some("oneline"), self.tree.as_deref())
+        self.options.execute(&session, setting.as_deref() == Some("oneline"), self.tree.as_deref())
     }
 
     /// Builds the playbook task as JSON from a module and its `-a` string, adding `async` and

@@ -38,23 +38,23 @@ pub(crate) struct RunInfo {
 /// Sets up the callbacks and notifications that are configured or found next to the playbook.
 /// Returns the event stream that feeds them, or `None` if there are none.
 pub(crate) fn start_callbacks(config: &Config, run_info: &RunInfo) -> Option<JobEvents> {
-    let mut all: Vec<Box<dyn Listener>> =
+    let mut listeners: Vec<Box<dyn Listener>> =
         JobEvents::runner().filter(|_| run_info.output).into_iter().collect();
-    let output = config
+    let stdout_callback = config
         .text("ANSIBLE_STDOUT_CALLBACK", "defaults", "stdout_callback")
         .filter(|_| run_info.output);
     let enabled = enabled_callbacks(config);
     let files = find_callback_files(config, &run_info.playbook);
-    let named = |name: &str| files.iter().find(|file| file.has_name(name));
+    let find_file = |name: &str| files.iter().find(|file| file.has_name(name));
     let mut python = Vec::new();
     let (mut is_stdout_callback, mut json) = (false, None);
-    if let Some(name) = &output {
-        match named(name)
+    if let Some(name) = &stdout_callback {
+        match find_file(name)
             .filter(|_| name != "awx_display")
             .map(|file| file.path.clone())
             .or_else(|| find_in_collection(name, run_info))
         {
-            Some(path) if !is_builtin_stdout_callback(name) || named(name).is_some() => {
+            Some(path) if !is_builtin_stdout_callback(name) || find_file(name).is_some() => {
                 python.push(python_callback(config, name, path));
                 is_stdout_callback = true;
             }
@@ -66,10 +66,10 @@ pub(crate) fn start_callbacks(config: &Config, run_info: &RunInfo) -> Option<Job
         }
     }
     for name in &enabled {
-        if let Some(file) = named(name) {
+        if let Some(file) = find_file(name) {
             python.push(python_callback(config, name, file.path.clone()));
         } else if let Some(builtin) = builtin_callback(config, name) {
-            all.extend(builtin);
+            listeners.extend(builtin);
         } else if let Some(path) = find_in_collection(name, run_info) {
             python.push(python_callback(config, name, path));
         } else if !is_builtin_stdout_callback(name) {
@@ -82,19 +82,19 @@ pub(crate) fn start_callbacks(config: &Config, run_info: &RunInfo) -> Option<Job
             && !enabled.iter().any(|name| file.has_name(name))
     });
     python.extend(auto_enabled.map(|file| python_callback(config, &file.name, file.path.clone())));
-    all.extend(
+    listeners.extend(
         configured_notifications(config).map(|notices| Box::new(notices) as Box<dyn Listener>),
     );
     let run_info_json = json!({
         "verbosity": run_info.verbosity, "colour": run_info.colour, "playbook": run_info.playbook, "arguments": run_info.arguments,
     });
     // Added last, so that their output appears where the built-in output would.
-    all.extend(
+    listeners.extend(
         PythonCallbacks::start(&python, is_stdout_callback, &run_info_json)
             .map(|callbacks| Box::new(callbacks) as Box<dyn Listener>),
     );
-    all.extend(json.map(|json| Box::new(json) as Box<dyn Listener>));
-    JobEvents::start_with_listeners(&run_info.playbook.display().to_string(), all)
+    listeners.extend(json.map(|json| Box::new(json) as Box<dyn Listener>));
+    JobEvents::start_with_listeners(&run_info.playbook.display().to_string(), listeners)
 }
 
 /// Returns a callback's name without its collection.
@@ -172,7 +172,7 @@ fn find_callback_files(config: &Config, playbook: &Path) -> Vec<CallbackFile> {
             {
                 continue;
             }
-            let string_constant = |name: &str| super::doc::python_text(&text, name);
+            let string_constant = |name: &str| super::doc::string_constant(&text, name);
             let is_set = |name: &str| {
                 text.lines().any(|line| {
                     line.split_once('=')
@@ -193,9 +193,9 @@ fn find_callback_files(config: &Config, playbook: &Path) -> Vec<CallbackFile> {
 
 /// Returns the path of a callback in an installed collection.
 fn find_in_collection(name: &str, run_info: &RunInfo) -> Option<PathBuf> {
-    let (collection, last) =
+    let (collection, plugin_name) =
         name.rsplit_once('.').filter(|(collection, _)| collection.contains('.'))?;
-    let relative_path = Path::new("plugins/callback").join(last).with_extension("py");
+    let relative_path = Path::new("plugins/callback").join(plugin_name).with_extension("py");
     let collection_dirs = library::collection_folders(collection, &run_info.playbook).into_iter();
     let collection_roots = library::collections(&run_info.playbook).into_iter();
     let collection_roots = collection_roots
@@ -223,11 +223,11 @@ fn python_callback(config: &Config, name: &str, path: PathBuf) -> Callback {
 /// Returns an option's value from the environment, the configuration file or its default.
 fn option_value(config: &Config, spec: &Json) -> Json {
     let text = |value: &Json, name: &str| value[name].as_str().unwrap_or_default().to_owned();
-    let all = |name: &str| spec[name].as_array().cloned().unwrap_or_default();
+    let sources = |name: &str| spec[name].as_array().cloned().unwrap_or_default();
     let from_environment =
-        all("env").iter().find_map(|source| std::env::var(text(source, "name")).ok());
+        sources("env").iter().find_map(|source| std::env::var(text(source, "name")).ok());
     let from_file = || {
-        all("ini")
+        sources("ini")
             .iter()
             .find_map(|source| config.text("", &text(source, "section"), &text(source, "key")))
     };
@@ -237,8 +237,8 @@ fn option_value(config: &Config, spec: &Json) -> Json {
 /// Creates the named built-in callback with its documented options. Returns `None` if there is no
 /// such callback, and `Some(None)` if it is misconfigured.
 fn builtin_callback(config: &Config, name: &str) -> Option<Option<Box<dyn Listener>>> {
-    let is_on = |variable: &str, section: &str, key: &str, other: bool| {
-        config.flag(variable, section, key).unwrap_or(other)
+    let is_on = |variable: &str, section: &str, key: &str, fallback: bool| {
+        config.flag(variable, section, key).unwrap_or(fallback)
     };
     Some(match short_name(name) {
         _ if !is_bundled_name(name) => return None,

@@ -17,7 +17,7 @@ use terminal::output::{eprint, print};
 #[command(name = "ansible-console", version = super::VERSION, max_term_width = 100, after_help = HELP)]
 pub(crate) struct ConsoleProgram {
     #[command(flatten)]
-    at: AdHocOptions,
+    options: AdHocOptions,
     /// Directory to treat as the playbook directory [default: the `playbook_dir` setting, or the
     /// current directory]
     #[arg(long, value_name = "DIR")]
@@ -62,7 +62,7 @@ impl ConsoleProgram {
     pub(crate) fn run(mut self) -> Result<u8, Vec<Diagnostic>> {
         // Each line opens a new session, so cache passwords to avoid prompting again.
         passwords::enable_answer_cache();
-        if self.at.list_hosts {
+        if self.options.list_hosts {
             self.print_hosts_or_groups(None)?;
             return Ok(EXIT_DONE);
         }
@@ -70,7 +70,7 @@ impl ConsoleProgram {
         loop {
             if stdin.is_terminal() {
                 let user = self
-                    .at
+                    .options
                     .connection
                     .user
                     .clone()
@@ -78,8 +78,8 @@ impl ConsoleProgram {
                     .unwrap_or_default();
                 terminal::prompt::prompt(&format!(
                     "{user}@{}{} ",
-                    self.at.pattern,
-                    if self.at.connection.becomes { "#" } else { "$" }
+                    self.options.pattern,
+                    if self.options.connection.becomes { "#" } else { "$" }
                 ));
             }
             let mut line = String::new();
@@ -102,15 +102,15 @@ impl ConsoleProgram {
     fn execute_line(&mut self, line: &str) -> Result<Next, Vec<Diagnostic>> {
         let (word, rest) = line.split_once(char::is_whitespace).unwrap_or((line, ""));
         let rest = rest.trim();
-        let input_error = |what: String| Err(vec![Diagnostic::input(what)]);
+        let input_error = |summary: String| Err(vec![Diagnostic::input(summary)]);
         let flag = |before: bool| match rest.to_lowercase().as_str() {
             "" => Some(!before),
             "yes" | "true" | "on" | "1" => Some(true),
             "no" | "false" | "off" | "0" => Some(false),
             _ => None,
         };
-        let connection = &mut self.at.connection;
-        let named = (!rest.is_empty()).then(|| rest.to_owned());
+        let connection = &mut self.options.connection;
+        let argument = (!rest.is_empty()).then(|| rest.to_owned());
         match word {
             _ if line.is_empty() || line.starts_with('#') => {}
             "exit" | "quit" | "EOF" => return Ok(Next::Exit),
@@ -119,11 +119,11 @@ impl ConsoleProgram {
                 let page = doc::DocProgram::try_parse_from(["ansible-doc", "--", rest]);
                 page.map_err(|error| vec![Diagnostic::input(error.to_string())])?.run()?;
             }
-            "cd" => self.at.pattern = named.unwrap_or_else(|| "all".into()),
-            "list" => self.print_hosts_or_groups(named.as_deref())?,
-            "become_user" => connection.become_user = named,
-            "become_method" => connection.become_method = named,
-            "remote_user" => connection.user = named,
+            "cd" => self.options.pattern = argument.unwrap_or_else(|| "all".into()),
+            "list" => self.print_hosts_or_groups(argument.as_deref())?,
+            "become_user" => connection.become_user = argument,
+            "become_method" => connection.become_method = argument,
+            "remote_user" => connection.user = argument,
             "forks" | "timeout" | "verbosity" => match (word, rest.parse::<u32>()) {
                 ("forks", Ok(number @ 1..)) => connection.forks = Some(number as usize),
                 ("timeout", Ok(number)) => connection.timeout = Some(number.into()),
@@ -133,8 +133,8 @@ impl ConsoleProgram {
             "become" | "check" | "diff" => {
                 let setting = match word {
                     "become" => &mut connection.becomes,
-                    "check" => &mut self.at.check,
-                    _ => &mut self.at.diff,
+                    "check" => &mut self.options.check,
+                    _ => &mut self.options.diff,
                 };
                 match flag(*setting) {
                     Some(value) => *setting = value,
@@ -160,7 +160,7 @@ impl ConsoleProgram {
 
     /// Runs a module ad hoc on the selected hosts, and discards the exit code.
     fn run_module(&self, module: &str, args: &str) -> Result<(), Vec<Diagnostic>> {
-        AdHoc::for_module(self.at.clone(), module, args, self.playbook_dir.clone()).run().map(drop)
+        AdHoc::for_module(self.options.clone(), module, args, self.playbook_dir.clone()).run().map(drop)
     }
 
     /// Returns the directory used as the playbook directory.
@@ -169,12 +169,12 @@ impl ConsoleProgram {
     }
 
     /// Lists the selected hosts, or the inventory's groups.
-    fn print_hosts_or_groups(&self, what: Option<&str>) -> Result<(), Vec<Diagnostic>> {
-        let session = Session::without_playbook(&self.at.hosts, &self.at.connection)?;
-        let names = if what == Some("groups") {
+    fn print_hosts_or_groups(&self, subject: Option<&str>) -> Result<(), Vec<Diagnostic>> {
+        let session = Session::without_playbook(&self.options.hosts, &self.options.connection)?;
+        let names = if subject == Some("groups") {
             session.groups()
         } else {
-            session.selected_hosts(&self.at.pattern)?
+            session.selected_hosts(&self.options.pattern)?
         };
         print(
             &names

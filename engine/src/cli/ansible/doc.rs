@@ -14,7 +14,7 @@ use crate::cli::setup::config::Config;
 use catalog::{Catalog, Entry, PLUGIN_TYPES};
 use clap::Parser;
 use language::diagnostic::{Diagnostic, EXIT_DONE};
-pub(super) use python::string_constant as python_text;
+pub(super) use python::string_constant;
 use report::ansible::ansible_json;
 use serde_json::{Map, Value as Json, json};
 use std::fmt::Write;
@@ -230,6 +230,6 @@ fn paragraphs(value: &Json) -> Vec<String> {
             .iter()
             .map(|item| lines(&markup::strip_markup(&text(item))).into_owned())
             .collect(),
-        one => vec![lines(&markup::strip_markup(&text(one))).into_owned()],
+        single => vec![lines(&markup::strip_markup(&text(single))).into_owned()],
     }
 }

@@ -90,7 +90,7 @@ pub(super) fn options() -> Result<PullProgram, clap::Error> {
 
 impl PullProgram {
     pub(crate) fn run(self) -> Result<u8, Vec<Diagnostic>> {
-        let usage = |what: &str| Err(vec![Diagnostic::new(Kind::Usage, what)]);
+        let usage = |summary: &str| Err(vec![Diagnostic::new(Kind::Usage, summary)]);
         let Some(url) = self.url.as_deref().filter(|url| !url.is_empty()) else {
             return usage("URL for repository not specified, use -h for help");
         };
@@ -143,9 +143,9 @@ impl PullProgram {
 
     /// Returns the arguments for the version control module that checks `url` out into `folder`.
     fn checkout_arguments(&self, url: &str, folder: &Path) -> Json {
-        let mut all =
+        let mut arguments =
             Map::from_iter([("repo".to_owned(), json!(url)), ("dest".to_owned(), json!(folder))]);
-        let mut set_field = |name: &str, value: Json| _ = all.insert(name.to_owned(), value);
+        let mut set_field = |name: &str, value: Json| _ = arguments.insert(name.to_owned(), value);
         let is_git = self.module_name == "git";
         if let Some(version) = &self.checkout {
             set_field(
@@ -177,7 +177,7 @@ impl PullProgram {
                 set_field("depth", 1.into());
             }
         }
-        Json::Object(all)
+        Json::Object(arguments)
     }
 
     /// Applies the playbooks to this machine, which an inventory may list under several names.
@@ -236,7 +236,7 @@ impl PullProgram {
 /// Returns the named playbooks in the checkout; if none are named, `HOSTNAME.yml` for one of
 /// `names`, or else `local.yml`.
 fn find_playbooks(
-    named: &[PathBuf],
+    requested: &[PathBuf],
     folder: &Path,
     names: &[String],
 ) -> Result<Vec<PathBuf>, Vec<Diagnostic>> {
@@ -244,21 +244,21 @@ fn find_playbooks(
         let error = Diagnostic::new(Kind::Usage, "Could not find a playbook to run.");
         vec![error.note(format!("looked for {}", language::files::listed(missing)))]
     };
-    if named.is_empty() {
-        let default_location: Vec<PathBuf> = names
+    if requested.is_empty() {
+        let candidates: Vec<PathBuf> = names
             .iter()
             .map(String::as_str)
             .chain(["local"])
             .map(|name| folder.join(format!("{name}.yml")))
             .collect();
-        let first = default_location
+        let first = candidates
             .iter()
             .find(|path| path.is_file())
-            .ok_or_else(|| no_playbook_error(&default_location))?;
+            .ok_or_else(|| no_playbook_error(&candidates))?;
         return Ok(vec![first.clone()]);
     }
     let (existing, missing): (Vec<PathBuf>, Vec<PathBuf>) =
-        named.iter().map(|path| folder.join(path)).partition(|path| path.is_file());
+        requested.iter().map(|path| folder.join(path)).partition(|path| path.is_file());
     if missing.is_empty() { Ok(existing) } else { Err(no_playbook_error(&missing)) }
 }
 

@@ -187,11 +187,11 @@ impl Setting {
             _ => Some(value),
         };
         typed.ok_or_else(|| {
-            let what = format!(
+            let summary = format!(
                 "Config '{}' from '{origin}' has an invalid value: Invalid value provided for '{}': '{text}'",
                 self.name, self.kind
             );
-            Box::new(Diagnostic::input(what))
+            Box::new(Diagnostic::input(summary))
         })
     }
 
@@ -218,11 +218,11 @@ impl ConfigProgram {
         | Command::Validate { file }) = &self.command;
         let config = match &file.config {
             Some(path) if !path.is_file() => {
-                let what = format!(
+                let summary = format!(
                     "The provided configuration file is missing or not accessible: {}",
                     path.display()
                 );
-                return Err(vec![Diagnostic::new(language::diagnostic::Kind::Usage, what)]);
+                return Err(vec![Diagnostic::new(language::diagnostic::Kind::Usage, summary)]);
             }
             path => path
                 .as_ref()

@@ -2,7 +2,7 @@
 
 use super::git::Repository;
 use super::request::{ProjectSummary, Request};
-use super::tree::{Tree, holds_dependencies};
+use super::tree::{Tree, contains_dependencies};
 use language::diagnostic::{Diagnostic, Kind};
 use plan::annotations::Base;
 use run::declarations::{Comparison, Snapshot, compare};
@@ -14,7 +14,7 @@ use std::process::{Command, Stdio};
 use terminal::output::eprint;
 use terminal::paint::Paint;
 
-/// The environment variables that the evaluation receives. The others may hold secrets.
+/// The environment variables that the evaluation receives. The others may contain secrets.
 const SETTING_VARIABLES: [&str; 12] = [
     "ANSIBLE_ALLOW_BROKEN_CONDITIONALS",
     "ANSIBLE_BECOME",
@@ -30,7 +30,7 @@ const SETTING_VARIABLES: [&str; 12] = [
     "TZ",
 ];
 
-/// Those that hold paths, with their separator. What they name may be read.
+/// The environment variables that list paths, with their separator. Those paths may be read.
 const PATH_VARIABLES: [(&str, &str); 6] = [
     ("ANSIBLE_COLLECTIONS_PATH", ":"),
     ("ANSIBLE_COLLECTIONS_PATHS", ":"),
@@ -189,7 +189,7 @@ impl Revisions {
                         .any(|input_extension| extension == *input_extension)
                 })
         };
-        files.retain(|path| may_be_input(path) && !holds_dependencies(&self.root().join(path)));
+        files.retain(|path| may_be_input(path) && !contains_dependencies(&self.root().join(path)));
         if !files.is_empty() {
             let suffix = if files.len() > MAX_NAMED_FILES { ", and more" } else { "" };
             let named = language::files::listed(&files[..files.len().min(MAX_NAMED_FILES)]);
@@ -247,12 +247,12 @@ impl Revisions {
         BufReader::new(&declarations).read_line(&mut line)?;
         declarations.seek(SeekFrom::Start(line.len() as u64))?;
         let mut summary: ProjectSummary = serde_json::from_str(&line)?;
-        let shown = |path: &Path| path.strip_prefix(project).unwrap_or(path).to_owned();
-        summary.playbooks = summary.playbooks.iter().map(|path| shown(path)).collect();
+        let relative_to_project = |path: &Path| path.strip_prefix(project).unwrap_or(path).to_owned();
+        summary.playbooks = summary.playbooks.iter().map(|path| relative_to_project(path)).collect();
         summary.sources = summary
             .sources
             .iter()
-            .map(|path| shown(Path::new(path)).display().to_string())
+            .map(|path| relative_to_project(Path::new(path)).display().to_string())
             .collect();
         Ok((Some(Evaluated { summary, declarations }), messages))
     }
@@ -286,7 +286,7 @@ impl<'a> Access<'a> {
     /// Starts with the installed roles and collections.
     fn new(revisions: &'a Revisions, project: &'a Path) -> io::Result<Access<'a>> {
         let untracked = revisions.repository.untracked(true)?;
-        let is_installed = |path: &&PathBuf| holds_dependencies(&revisions.root().join(path));
+        let is_installed = |path: &&PathBuf| contains_dependencies(&revisions.root().join(path));
         let shared = untracked.iter().filter(is_installed).cloned().collect();
         let outside =
             INSTALLED_DIRECTORIES.iter().map(|path| expand_home(Path::new(path))).collect();
@@ -347,10 +347,11 @@ impl<'a> Access<'a> {
         }
     }
 
+    /// Returns all paths that the sandboxed evaluation may read.
     fn into_readable(self) -> Vec<PathBuf> {
         let root = self.revisions.root();
         let shared = self.shared.iter().map(|path| root.join(path));
-        // A directory above the repository would expose `.git`, which may hold the job's token.
+        // A directory above the repository would expose `.git`, which may contain the job's token.
         let outside = self.outside.iter().filter(|path| !root.starts_with(path)).cloned();
         shared.chain(outside).chain([self.project.to_owned()]).collect()
     }

@@ -69,6 +69,7 @@ pub(in crate::cli) fn evaluate() -> CommandResult {
     Ok(EXIT_DONE)
 }
 
+/// Returns a revision's inventory sources, playbooks, groups and protected resources.
 fn summarize(session: &Session) -> ProjectSummary {
     let (inventory, _) = session.inventory_and_limit();
     let mut rules = InventoryRules::for_session(session);

@@ -84,7 +84,7 @@ impl Repository {
     fn index(&self) -> io::Result<Vec<Entry>> {
         let mut entries = self.entries(&["ls-files", "--stage", "-z"], 1)?;
         // A file with a merge conflict is listed once for each side.
-        entries.dedup_by(|one, other| one.path == other.path);
+        entries.dedup_by(|entry, other| entry.path == other.path);
         Ok(entries)
     }
 
@@ -167,6 +167,8 @@ impl Repository {
         child.wait().map(drop)
     }
 
+    /// Writes a submodule's files at `commit` to `target` in `tree`. If the clone lacks that
+    /// commit, records the submodule as missing and copies its work tree, if it has one.
     fn export_submodule(
         &self,
         path: &Path,
@@ -203,8 +205,8 @@ fn read_object(responses: &mut impl BufRead, path: &Path) -> io::Result<Vec<u8>>
     Ok(content)
 }
 
-/// Returns the content of a file in the work tree if only its checkout has made it differ from the
-/// stored one, by a filter or by converting line endings. Otherwise returns `blob`.
+/// Returns the work tree's copy of a file if it differs from `blob` only because of a git filter or
+/// converted line endings. Otherwise returns `blob`.
 fn as_checked_out(blob: Vec<u8>, path: &Path) -> Vec<u8> {
     let may_differ = |found: std::fs::Metadata| found.is_file() && found.len() != blob.len() as u64;
     if !path.symlink_metadata().is_ok_and(may_differ) {

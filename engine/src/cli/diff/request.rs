@@ -11,7 +11,7 @@ use std::collections::HashMap;
 use std::path::PathBuf;
 
 /// The options with which both revisions are evaluated. It is sent on standard input, because it may
-/// hold passwords.
+/// contain passwords.
 #[derive(Serialize, Deserialize)]
 pub(in crate::cli) struct Request {
     pub(super) inventory: Vec<String>,
@@ -56,7 +56,7 @@ impl Request {
             becomes: connection.becomes,
             become_user: connection.become_user.clone(),
             connection: connection.connection.clone(),
-            passwords: secrets.iter().map(|one| (one.id.clone(), one.password.clone())).collect(),
+            passwords: secrets.iter().map(|secret| (secret.id.clone(), secret.password.clone())).collect(),
             snapshot: None,
             readable: Vec::new(),
             group_names: Vec::new(),

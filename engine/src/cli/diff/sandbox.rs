@@ -6,7 +6,7 @@
 use language::diagnostic::{Diagnostic, Kind, Result};
 use std::path::PathBuf;
 
-/// The files that the evaluator itself needs. They hold nothing private.
+/// The files that the evaluator itself needs. They contain nothing private.
 const SYSTEM_FILES: [&str; 3] = ["/dev/urandom", "/etc/localtime", "/usr/share/zoneinfo"];
 
 /// Irrevocably keeps this process from starting programs, opening sockets, writing files and reading

@@ -32,7 +32,7 @@ impl Tree {
     }
 
     /// Creates the directories above a path in the tree, and returns the whole path.
-    fn prepare(&self, path: &Path) -> io::Result<PathBuf> {
+    fn create_parents(&self, path: &Path) -> io::Result<PathBuf> {
         let is_plain = path.components().all(|part| matches!(part, Component::Normal(_)));
         if !is_plain
             || path.ancestors().skip(1).any(|ancestor| self.root.join(ancestor).is_symlink())
@@ -51,7 +51,7 @@ impl Tree {
         content: &[u8],
         is_executable: bool,
     ) -> io::Result<()> {
-        let mut file = File::create_new(self.prepare(path)?)?;
+        let mut file = File::create_new(self.create_parents(path)?)?;
         file.write_all(content)?;
         file.set_permissions(Permissions::from_mode(if is_executable { 0o755 } else { 0o644 }))?;
         file.set_modified(UNIX_EPOCH)?;
@@ -65,11 +65,14 @@ impl Tree {
         Ok(())
     }
 
+    /// Records the digest of a file whose effect on hosts a diff cannot evaluate, such as a plugin.
     fn add_opaque(&mut self, path: &Path, kind: &'static str, why: &'static str, content: &[u8]) {
         self.opaque
             .insert(path.to_owned(), OpaqueFile { kind, why, digest: digest::content(content) });
     }
 
+    /// Records a symlink for `finish` to create. If it points outside the repository, its effect on
+    /// hosts is unknown.
     pub(super) fn add_link(&mut self, path: &Path, target: PathBuf) {
         let levels_up = target.components().filter(|part| *part == Component::ParentDir).count();
         if target.is_absolute() || levels_up >= path.components().count() {
@@ -88,32 +91,32 @@ impl Tree {
     pub(super) fn finish(&mut self, repository: &Path, shared: &[PathBuf]) -> io::Result<()> {
         fs::create_dir_all(&self.root)?;
         for (path, target) in std::mem::take(&mut self.links) {
-            symlink(target, self.prepare(&path)?)?;
+            symlink(target, self.create_parents(&path)?)?;
         }
         for path in shared.iter().filter(|path| self.root.join(path).symlink_metadata().is_err()) {
-            symlink(repository.join(path), self.prepare(path)?)?;
+            symlink(repository.join(path), self.create_parents(path)?)?;
         }
         Ok(())
     }
 
-    /// Returns the opaque files that have been added, changed or removed since `base`, but not those
-    /// that have only been moved.
+    /// Returns the files that a diff cannot evaluate, such as plugins, and that have been added,
+    /// changed or removed since `base`. Files that have only been moved are left out.
     pub(super) fn changed_opaque_files<'a>(
         &'a self,
         base: &'a Tree,
     ) -> BTreeMap<&'a Path, &'a OpaqueFile> {
-        let only_in = |one: &'a Tree, other: &'a Tree| {
+        let only_in = |tree: &'a Tree, other: &'a Tree| {
             let known: BTreeSet<_> =
                 other.opaque.iter().map(|(path, file)| (path.file_name(), &file.digest)).collect();
-            let files = one.opaque.iter().map(|(path, file)| (path.as_path(), file));
+            let files = tree.opaque.iter().map(|(path, file)| (path.as_path(), file));
             files.filter(move |&(path, file)| !known.contains(&(path.file_name(), &file.digest)))
         };
         only_in(base, self).chain(only_in(self, base)).collect()
     }
 }
 
-/// Returns what kind of opaque file this is and why its effects are unknown, or `None` if it is not
-/// one. `yaml` is its content if it is a YAML file.
+/// If a diff cannot evaluate a file's effect on hosts, returns the kind of file and the reason.
+/// `yaml` is its content if it is a YAML file.
 fn classify(path: &Path, yaml: &str) -> Option<(&'static str, &'static str)> {
     let directories = || path.parent().into_iter().flatten().filter_map(|name| name.to_str());
     let is_plugin_directory = |name: &str| {
@@ -154,8 +157,8 @@ fn group_names(path: &Path, yaml: &str) -> Vec<String> {
     names.chain(group_name).filter(is_group).map(str::to_owned).collect()
 }
 
-/// Returns true if an untracked directory holds installed roles or collections.
-pub(super) fn holds_dependencies(directory: &Path) -> bool {
+/// Returns true if an untracked directory contains installed roles or collections.
+pub(super) fn contains_dependencies(directory: &Path) -> bool {
     let is_dependency = |path: &Path| {
         path.ends_with("ansible_collections")
             || ["tasks", "meta", "defaults"].iter().any(|part| {

@@ -24,14 +24,14 @@ impl Build {
     pub(super) fn run(&self) -> CommandResult {
         let current_dir = [PathBuf::from(".")];
         for folder in if self.folders.is_empty() { &current_dir[..] } else { &self.folders } {
-            let missing = || {
+            let no_galaxy_file_error = || {
                 let error = Diagnostic::input(format!(
                     "there is no `galaxy.yml` in `{}`",
                     folder.display()
                 ));
                 vec![error.hint("pass a collection's source directory, or create one with `engine galaxy collection init`")]
             };
-            let info = manifest::source(folder)?.ok_or_else(missing)?;
+            let info = manifest::source(folder)?.ok_or_else(no_galaxy_file_error)?;
             let Some(version) =
                 info.version.as_deref().filter(|version| semver::Version::parse(version).is_ok())
             else {
@@ -50,12 +50,12 @@ impl Build {
                         .hint("to overwrite it, pass `--force`"),
                 ]);
             }
-            let failed = |error: std::io::Error| {
+            let write_error = |error: std::io::Error| {
                 vec![Diagnostic::input(format!("`{}` cannot be written: {error}", path.display()))]
             };
             let archive = manifest::build(folder, &info)?;
-            std::fs::create_dir_all(&self.output_path).map_err(failed)?;
-            language::files::write::shared(&path, &archive).map_err(failed)?;
+            std::fs::create_dir_all(&self.output_path).map_err(write_error)?;
+            language::files::write::shared(&path, &archive).map_err(write_error)?;
             let absolute_path = std::path::absolute(&path).unwrap_or(path);
             print(&format!(
                 "Created collection for {} at {}\n",

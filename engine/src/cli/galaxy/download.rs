@@ -48,19 +48,19 @@ impl Download {
             servers: self.servers.clone(),
             force: true,
             no_dependencies: self.no_deps,
-            previews: self.pre,
+            allow_prereleases: self.pre,
             ..InstallerOptions::default()
         };
         installer_options.with_installer(|installer| {
             let mut packages = installer.resolve(&requirements)?;
             installer.load(&mut packages, &requirements)?;
-            let failed = |error: std::io::Error| {
+            let write_error = |error: std::io::Error| {
                 vec![Diagnostic::input(format!(
                     "`{}` cannot be written: {error}",
                     self.download_path.display()
                 ))]
             };
-            std::fs::create_dir_all(&self.download_path).map_err(failed)?;
+            std::fs::create_dir_all(&self.download_path).map_err(write_error)?;
             let mut list = String::from("collections:\n");
             for package in &packages {
                 let version = package.locked.version.as_deref().unwrap_or("0.0.0");
@@ -72,7 +72,7 @@ impl Download {
                 let bytes =
                     package.content.as_ref().map(|content| &*content.bytes).unwrap_or_default();
                 language::files::write::shared(&self.download_path.join(&file), bytes)
-                    .map_err(failed)?;
+                    .map_err(write_error)?;
                 list.push_str(&format!("- name: {file}\n  type: file\n"));
                 print(&format!(
                     "Collection '{}:{}' was downloaded successfully\n",
@@ -84,7 +84,7 @@ impl Download {
                 &self.download_path.join("requirements.yml"),
                 list.as_bytes(),
             )
-            .map_err(failed)?;
+            .map_err(write_error)?;
             Ok(EXIT_DONE)
         })
     }

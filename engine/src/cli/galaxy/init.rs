@@ -20,7 +20,7 @@ pub(super) struct Role {
     #[arg(long = "type", value_name = "TYPE", default_value = "default")]
     kind: String,
     #[command(flatten)]
-    place: InitOptions,
+    options: InitOptions,
 }
 
 /// `ansible-galaxy collection init`.
@@ -33,7 +33,7 @@ pub(super) struct Collection {
     #[arg(long, value_name = "DIR")]
     collection_skeleton: Option<PathBuf>,
     #[command(flatten)]
-    place: InitOptions,
+    options: InitOptions,
 }
 
 /// Options shared by `role init` and `collection init`.
@@ -146,12 +146,12 @@ impl Role {
             Some(skeleton) => {
                 let variables = Variables::new(
                     &skeleton::role_variables(&self.name, &self.kind),
-                    &self.place.extra_vars,
+                    &self.options.extra_vars,
                 )?;
                 skeleton
-                    .copy(&self.place.checked_destination(Path::new(&self.name))?, variables)?;
+                    .copy(&self.options.checked_destination(Path::new(&self.name))?, variables)?;
             }
-            None => self.place.create_files(
+            None => self.options.create_files(
                 Path::new(&self.name),
                 &ROLE_FILES,
                 &ROLE_FOLDERS,
@@ -179,13 +179,13 @@ impl Collection {
             Some(skeleton) => {
                 let variables = Variables::new(
                     &skeleton::collection_variables(namespace, name),
-                    &self.place.extra_vars,
+                    &self.options.extra_vars,
                 )?;
-                skeleton.copy(&self.place.checked_destination(&path)?, variables)?;
+                skeleton.copy(&self.options.checked_destination(&path)?, variables)?;
             }
             None => {
                 let fill = |text: &str| text.replace("SPACE", namespace).replace("NAME", name);
-                self.place.create_files(&path, &COLLECTION_FILES, &COLLECTION_FOLDERS, fill)?;
+                self.options.create_files(&path, &COLLECTION_FILES, &COLLECTION_FOLDERS, fill)?;
             }
         }
         print(&format!("- Collection {} was created successfully\n", self.name));

@@ -137,7 +137,7 @@ impl Collections {
         let installer_options = InstallerOptions {
             collections_path: self.collections_path.clone(),
             signatures: self.signatures.clone(),
-            previews: self.pre,
+            allow_prereleases: self.pre,
             upgrade: self.upgrade,
             is_offline: self.offline,
             ..self.common.installer_options()
@@ -179,15 +179,15 @@ fn install(
         lock: existing_lock.clone(),
         ..installer_options.clone()
     };
-    let parts: Vec<Vec<Requirement>> = if ignore_errors {
-        requirements.into_iter().map(|one| vec![one]).collect()
+    let batches: Vec<Vec<Requirement>> = if ignore_errors {
+        requirements.into_iter().map(|requirement| vec![requirement]).collect()
     } else {
         vec![requirements]
     };
     installer_options.with_installer(|installer| {
         let (mut all, mut has_failed) = (Vec::new(), false);
-        for part in parts {
-            match install_together(installer, &part) {
+        for batch in batches {
+            match install_together(installer, &batch) {
                 Ok(results) => all.extend(results),
                 Err(errors) if ignore_errors => {
                     errors
@@ -213,7 +213,7 @@ fn install(
                         .filter(|old| installed.iter().all(|new| new.name != old.name))
                         .collect();
                     installed.extend(unchanged_entries);
-                    installed.sort_by(|one, other| one.name.cmp(&other.name));
+                    installed.sort_by(|a, b| a.name.cmp(&b.name));
                 }
             }
             after.write(path)?;

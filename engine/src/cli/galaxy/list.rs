@@ -65,7 +65,7 @@ fn installed_by_directory(
     name: Option<&str>,
 ) -> Result<Vec<(PathBuf, Vec<Installed>)>, Vec<Diagnostic>> {
     let folders = if kind == Kind::Role { &install_dirs.roles } else { &install_dirs.collections };
-    let inner = |folder: &PathBuf| {
+    let package_directory = |folder: &PathBuf| {
         if kind == Kind::Role || folder.ends_with("ansible_collections") {
             folder.clone()
         } else {
@@ -73,9 +73,9 @@ fn installed_by_directory(
         }
     };
     let mut all: Vec<(PathBuf, Vec<Installed>)> = Vec::new();
-    for folder in folders.iter().map(inner).filter(|folder| folder.is_dir()) {
+    for folder in folders.iter().map(package_directory).filter(|folder| folder.is_dir()) {
         let mut packages = all_installed(kind, &folder);
-        packages.retain(|one| name.is_none_or(|name| one.name == name));
+        packages.retain(|package| name.is_none_or(|name| package.name == name));
         if !all.iter().any(|(other, _)| *other == folder) {
             all.push((folder, packages));
         }
@@ -97,12 +97,12 @@ impl Collections {
             .flat_map(|paths| std::env::split_paths(paths).collect::<Vec<_>>());
         install_dirs.collections.splice(0..0, extra_paths);
         let all = installed_by_directory(Kind::Collection, &install_dirs, self.name.as_deref())?;
-        let version = |one: &Installed| one.version.clone().unwrap_or_else(|| "*".into());
+        let version = |package: &Installed| package.version.clone().unwrap_or_else(|| "*".into());
         let as_json = || -> Json {
             let folder = |packages: &[Installed]| {
                 packages
                     .iter()
-                    .map(|one| (one.name.clone(), json!({ "version": version(one) })))
+                    .map(|package| (package.name.clone(), json!({ "version": version(package) })))
                     .collect()
             };
             Json::Object(
@@ -121,22 +121,22 @@ impl Collections {
                     let column_width = |widths: Vec<usize>, min_width: usize| {
                         widths.into_iter().fold(min_width, usize::max)
                     };
-                    let names = column_width(
-                        packages.iter().map(|one| one.name.chars().count()).collect(),
+                    let name_width = column_width(
+                        packages.iter().map(|package| package.name.chars().count()).collect(),
                         "Collection".len(),
                     );
-                    let versions = column_width(
-                        packages.iter().map(|one| version(one).chars().count()).collect(),
+                    let version_width = column_width(
+                        packages.iter().map(|package| version(package).chars().count()).collect(),
                         "Version".len(),
                     );
                     let row =
-                        |name: &str, version: &str| format!("{name:names$} {version:versions$}\n");
+                        |name: &str, version: &str| format!("{name:name_width$} {version:version_width$}\n");
                     let rows: String = packages
                         .iter()
-                        .map(|one| row(&line(&one.name), &line(&version(one))))
+                        .map(|package| row(&line(&package.name), &line(&version(package))))
                         .collect();
                     let header = row("Collection", "Version")
-                        + &row(&"-".repeat(names), &"-".repeat(versions));
+                        + &row(&"-".repeat(name_width), &"-".repeat(version_width));
                     print(&format!("\n# {}\n{header}{rows}", path.display()));
                 }
             }
@@ -151,9 +151,9 @@ impl Roles {
         for (path, packages) in
             installed_by_directory(Kind::Role, &install_dirs, self.name.as_deref())?
         {
-            let version = |one: &Installed| {
+            let version = |package: &Installed| {
                 line(
-                    one.version
+                    package.version
                         .as_deref()
                         .filter(|text| !text.is_empty())
                         .unwrap_or("(unknown version)"),
@@ -162,7 +162,7 @@ impl Roles {
             };
             let rows: String = packages
                 .iter()
-                .map(|one| format!("- {}, {}\n", line(&one.name), version(one)))
+                .map(|package| format!("- {}, {}\n", line(&package.name), version(package)))
                 .collect();
             print(&format!("# {}\n{rows}", path.display()));
         }

@@ -30,7 +30,7 @@ pub(super) struct InstalledPackages {
 impl PythonPackages {
     /// Returns the wheels that the project should have. `is_needed` is true if it has modules or
     /// plugins that import Ansible's library.
-    fn wanted(&self, installer: &Installer<'_>, is_needed: bool) -> Vec<Wheel> {
+    fn required_wheels(&self, installer: &Installer<'_>, is_needed: bool) -> Vec<Wheel> {
         if self.only_locked || !installer.upgrade && !self.locked.is_empty() {
             self.locked.clone()
         } else if is_needed {
@@ -42,7 +42,7 @@ impl PythonPackages {
 
     /// Returns one line for each package that `install` would install.
     pub(super) fn preview(&self, installer: &Installer<'_>, is_needed: bool) -> Result<String> {
-        let wheels = self.wanted(installer, is_needed);
+        let wheels = self.required_wheels(installer, is_needed);
         let is_current = wheels.is_empty()
             || index().is_none()
             || python::is_installed(&wheels, &collections_root(installer)?);
@@ -62,7 +62,7 @@ impl PythonPackages {
             warning,
         };
         let Some(index) = index() else { return Ok(unchanged(self.locked.clone(), None)) };
-        let wheels = self.wanted(installer, is_needed);
+        let wheels = self.required_wheels(installer, is_needed);
         if wheels.is_empty() {
             return Ok(unchanged(wheels, None));
         }

@@ -165,7 +165,7 @@ pub(crate) struct InstallerOptions {
     pub(crate) lock: Option<Lock>,
     pub(crate) upgrade: bool,
     pub(crate) keeps_installed: bool,
-    pub(crate) previews: bool,
+    pub(crate) allow_prereleases: bool,
     pub(crate) no_dependencies: bool,
     pub(crate) force: bool,
     pub(crate) is_offline: bool,
@@ -194,7 +194,7 @@ impl InstallerOptions {
             lock: self.lock,
             upgrade: self.upgrade,
             keeps_installed: self.keeps_installed,
-            previews: self.previews,
+            previews: self.allow_prereleases,
             no_dependencies: self.no_dependencies,
             force: self.force,
             is_offline: self.is_offline,
@@ -271,9 +271,9 @@ pub(crate) fn read_files(
 impl Install {
     pub(crate) fn run(&self) -> CommandResult {
         let has_python_code = imports_ansible(Path::new("."));
-        let has_no_list =
+        let has_no_requirements_file =
             self.files.is_empty() && requirements::usual_files(Path::new("")).is_empty();
-        let (required, path) = if has_no_list && has_python_code {
+        let (required, path) = if has_no_requirements_file && has_python_code {
             (Vec::new(), PathBuf::from("requirements.lock"))
         } else {
             read_files(&self.files)?
@@ -305,7 +305,7 @@ impl Install {
             collections_path: self.collections_path.clone(),
             lock,
             upgrade: self.upgrade,
-            previews: self.pre,
+            allow_prereleases: self.pre,
             force: self.force,
             ..InstallerOptions::default()
         };
@@ -327,7 +327,7 @@ impl Install {
                 after.write(&path)?;
             }
             let is_needed =
-                needs_python(&results.iter().map(|one| &one.package).collect::<Vec<_>>());
+                needs_python(&results.iter().map(|result| &result.package).collect::<Vec<_>>());
             let fetched = python.install(installer, is_needed)?;
             if !self.locked {
                 after.write_with_python_packages(&path, &fetched.wheels)?;
@@ -387,17 +387,17 @@ fn has_python_imports(installer: &Installer<'_>, package: &Package) -> bool {
 fn format_package_change(package: &Package, outcome: &Outcome, paint: Paint) -> String {
     let (name, version) =
         (line(&package.locked.name), line(package.locked.version.as_deref().unwrap_or_default()));
-    let what = package.kind.word();
+    let kind = package.kind.word();
     match outcome {
         Outcome::Kept => String::new(),
         Outcome::New => {
-            format!("{} {what} {name} {version}", paint.green("+")).trim_end().to_owned() + "\n"
+            format!("{} {kind} {name} {version}", paint.green("+")).trim_end().to_owned() + "\n"
         }
         Outcome::Replaced(before) if *before == version => {
-            format!("{} {what} {name} {version}, with different content\n", paint.yellow("~"))
+            format!("{} {kind} {name} {version}, with different content\n", paint.yellow("~"))
         }
         Outcome::Replaced(before) => {
-            format!("{} {what} {name} {} -> {version}\n", paint.yellow("~"), line(before))
+            format!("{} {kind} {name} {} -> {version}\n", paint.yellow("~"), line(before))
         }
     }
 }
@@ -417,7 +417,7 @@ fn format_summary(
         .map(|result| format_package_change(&result.package, &result.outcome, paint))
         .collect();
     let count =
-        |is: fn(&Outcome) -> bool| results.iter().filter(|result| is(&result.outcome)).count();
+        |predicate: fn(&Outcome) -> bool| results.iter().filter(|result| predicate(&result.outcome)).count();
     let changed = count(|outcome| *outcome != Outcome::Kept);
     let locked = written.map_or_else(String::new, |path| format!("; wrote `{}`", path.display()));
     text.push_str(python_report);

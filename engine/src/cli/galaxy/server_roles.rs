@@ -53,18 +53,18 @@ impl Setup {
     pub(super) fn run(&self) -> CommandResult {
         let api = first_server(&self.servers)?;
         if self.list {
-            let all = api.integrations()?;
-            if all.is_empty() {
+            let integrations = api.integrations()?;
+            if integrations.is_empty() {
                 print("No integrations found.\n");
                 return Ok(EXIT_DONE);
             }
             let mut out =
                 "\nID         Source     Repo\n---------- ---------- ----------\n".to_owned();
-            for one in &all {
+            for integration in &integrations {
                 let text = |name: &str| {
-                    one[name]
+                    integration[name]
                         .as_str()
-                        .map_or_else(|| one[name].to_string(), |text| line(text).into_owned())
+                        .map_or_else(|| integration[name].to_string(), |text| line(text).into_owned())
                 };
                 let _ = writeln!(
                     out,

@@ -100,29 +100,29 @@ impl Skeleton {
         self.copy_folder(Path::new(""), to, &Templates::new(), &scope)
     }
 
-    /// Recursively copies the skeleton's subdirectory `inner` to the same path below `to`,
+    /// Recursively copies the skeleton's subdirectory `subdirectory` to the same path below `to`,
     /// rendering templates and skipping ignored names.
     fn copy_folder(
         &self,
-        inner: &Path,
+        subdirectory: &Path,
         to: &Path,
         templates: &Templates,
         scope: &Arc<dyn Scope>,
     ) -> Result<()> {
-        let from = self.folder.join(inner);
-        let failed = |error: std::io::Error| {
+        let from = self.folder.join(subdirectory);
+        let copy_error = |error: std::io::Error| {
             Box::new(Diagnostic::input(format!(
                 "`{}` cannot be copied to `{}`: {error}",
                 from.display(),
                 to.display()
             )))
         };
-        fs::create_dir_all(to.join(inner)).map_err(failed)?;
+        fs::create_dir_all(to.join(subdirectory)).map_err(copy_error)?;
         let mut names: Vec<_> =
-            fs::read_dir(&from).map_err(failed)?.flatten().map(|entry| entry.file_name()).collect();
+            fs::read_dir(&from).map_err(copy_error)?.flatten().map(|entry| entry.file_name()).collect();
         names.sort();
         for name in names {
-            let path = inner.join(&name);
+            let path = subdirectory.join(&name);
             let text = path.to_string_lossy();
             if self.ignored.iter().any(|pattern| pattern.found(&text)) {
                 continue;
@@ -131,7 +131,7 @@ impl Skeleton {
             if source.is_symlink() {
                 drop(fs::remove_file(&target));
                 let link = || std::os::unix::fs::symlink(fs::read_link(&source)?, &target);
-                link().map_err(failed)?;
+                link().map_err(copy_error)?;
             } else if source.is_dir() {
                 self.copy_folder(&path, to, templates, scope)?;
             } else if let Some(target) =
@@ -145,9 +145,9 @@ impl Skeleton {
                 let text = text.map_err(|error| {
                     error.note(format!("in the skeleton template `{}`", source.display()))
                 })?;
-                fs::write(target, text.to_string()).map_err(failed)?;
+                fs::write(target, text.to_string()).map_err(copy_error)?;
             } else {
-                fs::copy(&source, &target).map_err(failed)?;
+                fs::copy(&source, &target).map_err(copy_error)?;
             }
         }
         Ok(())

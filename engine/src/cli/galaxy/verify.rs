@@ -50,8 +50,8 @@ impl Verify {
         let mut all_verified = true;
         for name in requirements
             .iter()
-            .filter(|one| one.kind == Kind::Collection)
-            .filter_map(|one| one.name.as_deref())
+            .filter(|requirement| requirement.kind == Kind::Collection)
+            .filter_map(|requirement| requirement.name.as_deref())
         {
             let changed = self.find_modified_files(name, &folders);
             match changed {
@@ -95,7 +95,7 @@ impl Verify {
         name: &str,
         folders: &[PathBuf],
     ) -> Result<(Installed, Vec<String>), Vec<Diagnostic>> {
-        let inner = |folder: &PathBuf| {
+        let package_directory = |folder: &PathBuf| {
             if folder.ends_with("ansible_collections") {
                 folder.clone()
             } else {
@@ -103,7 +103,7 @@ impl Verify {
             }
         };
         let on_disk =
-            folders.iter().find_map(|folder| installed(Kind::Collection, &inner(folder), name));
+            folders.iter().find_map(|folder| installed(Kind::Collection, &package_directory(folder), name));
         let on_disk = on_disk.ok_or_else(|| {
             let error = Diagnostic::input(format!("the collection `{name}` is not installed"));
             vec![error.note(format!("searched in: {}", language::files::listed(folders)))]
@@ -113,10 +113,10 @@ impl Verify {
                 "the collection `{name}` has no `MANIFEST.json`: it cannot be verified"
             ))]);
         };
-        let failed =
+        let read_error =
             |error: std::io::Error| vec![*language::files::unreadable(&on_disk.path, &error)];
         if self.offline {
-            let archive = pack(&files_below(&on_disk.path, &|_| false).map_err(failed)?, &[])?;
+            let archive = pack(&files_below(&on_disk.path, &|_| false).map_err(read_error)?, &[])?;
             let lock_entry = Locked {
                 how: "dir".into(),
                 source: on_disk.path.display().to_string(),
@@ -141,7 +141,7 @@ impl Verify {
                 .map(|content| content.tree)
                 .unwrap_or_default())
         })?;
-        let changed = differences(&expected, &on_disk.path).map_err(failed)?;
+        let changed = differences(&expected, &on_disk.path).map_err(read_error)?;
         Ok((on_disk, changed))
     }
 }

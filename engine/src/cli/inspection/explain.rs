@@ -135,6 +135,7 @@ impl Explain {
         Ok(if has_value || !explanation.tasks.is_empty() { EXIT_DONE } else { EXIT_INPUT })
     }
 
+    /// Parses the `NAME` argument as a variable or a resource. Without it, tasks are explained.
     fn subject(&self) -> Result<Subject, Vec<Diagnostic>> {
         let Some(name) = &self.name else { return Ok(Subject::Tasks) };
         if let Some(reference) = Reference::parse(name) {
@@ -155,6 +156,8 @@ impl Explain {
         })
     }
 
+    /// Opens a session for the playbooks, or for an empty play if there are none and only a
+    /// variable is explained.
     fn open_session(&self, subject: &Subject) -> Result<Session, Vec<Diagnostic>> {
         let ExplainedPlaybooks { playbooks, extra_vars, tags, skip_tags, sensitive } =
             &self.playbook;

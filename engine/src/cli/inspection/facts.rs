@@ -47,14 +47,14 @@ impl Facts {
         })?;
         let playbook = PlaybookOptions { playbooks: vec![path], ..PlaybookOptions::default() };
         let session = Session::open(&self.hosts, &playbook, &self.connection, false)?;
-        let (found, live) = (Arc::new(FactCollector::default()), Arc::new(Live::new(0, true)));
-        let run = session.run(false, Arc::new(Observers(vec![found.clone(), live.clone()])))?;
+        let (collector, live) = (Arc::new(FactCollector::default()), Arc::new(Live::new(0, true)));
+        let run = session.run(false, Arc::new(Observers(vec![collector.clone(), live.clone()])))?;
         runtime()?.block_on(async {
             let outcome = run.playbooks(&session.playbooks).await;
             run.remotes.close().await;
             outcome
         })?;
-        print_json(&*language::locks::lock(&found.0));
+        print_json(&*language::locks::lock(&collector.0));
         eprint(&live.failures());
         Ok(exit_code(&run))
     }

@@ -126,8 +126,8 @@ impl Drift {
     /// Returns a paragraph that names the hosts to which nothing was applied, or an empty string.
     /// Warnings report other reasons.
     fn format_unknown_hosts(&self, unknown: &[UnknownDrift]) -> String {
-        let hosts = unknown.iter().filter(|one| one.why == UnknownDriftReason::NothingApplied);
-        let hosts: Vec<&str> = hosts.map(|one| one.host.as_str()).collect();
+        let hosts = unknown.iter().filter(|unknown_host| unknown_host.why == UnknownDriftReason::NothingApplied);
+        let hosts: Vec<&str> = hosts.map(|unknown_host| unknown_host.host.as_str()).collect();
         let reason = self.project.as_ref().map_or("nothing was applied there".into(), |name| {
             format!("the project {name} was never applied there")
         });
@@ -192,7 +192,7 @@ fn format_summary(plan: &Plan, gaps: &DriftGaps, shows_lines: bool) -> String {
     let changes = |host| plan.of_host(host).flat_map(|(_, row)| &row.changes);
     let is_known = |host: &&str| {
         plan.of_host(host).any(|(_, row)| !row.changes.is_empty())
-            || !unknown.iter().any(|one| one.host == *host)
+            || !unknown.iter().any(|unknown_host| unknown_host.host == *host)
     };
     let hosts: Vec<&str> = plan.hosts().into_iter().filter(is_known).collect();
     let resources_of = |host| {
@@ -212,7 +212,7 @@ fn format_summary(plan: &Plan, gaps: &DriftGaps, shows_lines: bool) -> String {
     let totals = plan.totals();
     // Hosts whose ledger could not be read are counted separately.
     let failed = (totals.failed + totals.unreachable)
-        .saturating_sub(unknown.iter().filter(|one| one.why == UnknownDriftReason::Failed).count());
+        .saturating_sub(unknown.iter().filter(|unknown_host| unknown_host.why == UnknownDriftReason::Failed).count());
     let found = [(resources, "resource"), (handlers, "pending handler")];
     let found: Vec<String> = found
         .into_iter()
@@ -250,8 +250,8 @@ fn format_summary(plan: &Plan, gaps: &DriftGaps, shows_lines: bool) -> String {
 /// limit.
 fn format_unchecked_tasks(unchecked: &[Unchecked], lists_all: bool) -> String {
     let mut by_reason: IndexMap<&str, IndexSet<&str>> = IndexMap::new();
-    for one in unchecked {
-        by_reason.entry(&one.reason).or_default().insert(&one.task);
+    for entry in unchecked {
+        by_reason.entry(&entry.reason).or_default().insert(&entry.task);
     }
     let count = by_reason.values().map(IndexSet::len).sum();
     if count == 0 {
@@ -276,6 +276,6 @@ fn format_unchecked_tasks(unchecked: &[Unchecked], lists_all: bool) -> String {
 }
 
 /// Formats a count with its noun, in the plural unless it is 1.
-fn pluralize(count: usize, what: &str) -> String {
-    format!("{count} {what}{}", if count == 1 { "" } else { "s" })
+fn pluralize(count: usize, noun: &str) -> String {
+    format!("{count} {noun}{}", if count == 1 { "" } else { "s" })
 }

@@ -81,29 +81,31 @@ fn runs_on_host<'a>(host: &str, user_ledgers: &'a [UserLedger]) -> Vec<(&'a Run,
     runs
 }
 
+/// Returns the git commit that a run applied, according to a host's records.
 fn commit_of<'a>(run: &Run, ledgers: &'a [UserLedger]) -> Option<&'a Commit> {
     ledgers.iter().find_map(|ledger| ledger.summary.commits.get(&run.id))
 }
 
+/// Returns true if a host's records mark this run as an undo.
 fn is_undo(run: &Run, ledgers: &[UserLedger]) -> bool {
     ledgers.iter().any(|ledger| ledger.summary.undos.contains(&run.id))
 }
 
-/// Formats the history of hosts as text, grouping hosts with the same runs. `all` adds the tasks
+/// Formats the history of hosts as text, grouping hosts with the same runs. `lists_tasks` adds the tasks
 /// that each run last applied.
-fn format_history(histories: &[(String, Vec<UserLedger>)], paint: Paint, all: bool) -> String {
+fn format_history(histories: &[(String, Vec<UserLedger>)], paint: Paint, lists_tasks: bool) -> String {
     let mut groups: IndexMap<String, Vec<&str>> = IndexMap::new();
     for (host, user_ledgers) in histories {
-        groups.entry(format_host_runs(host, user_ledgers, paint, all)).or_default().push(host);
+        groups.entry(format_host_runs(host, user_ledgers, paint, lists_tasks)).or_default().push(host);
     }
     groups.iter().fold(String::new(), |out, (runs, hosts)| {
         format!("{out}{}\n{runs}", paint.bold(&text::names(hosts)))
     })
 }
 
-/// Formats a host's runs, one line each. `all` adds below each run the resources and tasks that it
+/// Formats a host's runs, one line each. `lists_tasks` adds below each run the resources and tasks that it
 /// was the last to apply.
-fn format_host_runs(host: &str, user_ledgers: &[UserLedger], paint: Paint, all: bool) -> String {
+fn format_host_runs(host: &str, user_ledgers: &[UserLedger], paint: Paint, lists_tasks: bool) -> String {
     let mut out = String::new();
     let rows = runs_on_host(host, user_ledgers);
     let width = rows.iter().map(|(run, _)| run.project.len()).max().unwrap_or(0);
@@ -137,7 +139,7 @@ fn format_host_runs(host: &str, user_ledgers: &[UserLedger], paint: Paint, all: 
         let tasks = user_ledgers
             .iter()
             .flat_map(|user_ledgers| &user_ledgers.content.ledger.tasks)
-            .filter(|task| all && task.set == run.id && task.host == host);
+            .filter(|task| lists_tasks && task.set == run.id && task.host == host);
         for task in tasks {
             let resources: Vec<String> = task
                 .resources

@@ -16,7 +16,7 @@ use terminal::output::print;
 #[derive(Debug, clap::Args)]
 pub(in crate::cli) struct Project {
     #[command(subcommand)]
-    what: ProjectCommand,
+    command: ProjectCommand,
 }
 
 #[derive(Debug, clap::Subcommand)]
@@ -31,7 +31,7 @@ enum ProjectCommand {
         #[arg(value_name = "NEW")]
         to: String,
         #[command(flatten)]
-        at: HostOptions,
+        host_options: HostOptions,
     },
     /// Delete a project's records; its resources stay on the hosts but are no longer managed
     Forget {
@@ -39,7 +39,7 @@ enum ProjectCommand {
         #[arg(value_name = "PROJECT")]
         project: String,
         #[command(flatten)]
-        at: HostOptions,
+        host_options: HostOptions,
     },
 }
 
@@ -53,11 +53,11 @@ struct HostOptions {
 
 impl Project {
     pub(in crate::cli) fn run(&self) -> CommandResult {
-        let (project, new_name, host_options) = match &self.what {
-            ProjectCommand::Rename { project, to: new_name, at: host_options } => {
+        let (project, new_name, host_options) = match &self.command {
+            ProjectCommand::Rename { project, to: new_name, host_options } => {
                 (project, Some(new_name.as_str()), host_options)
             }
-            ProjectCommand::Forget { project, at: host_options } => (project, None, host_options),
+            ProjectCommand::Forget { project, host_options } => (project, None, host_options),
         };
         let session = Session::without_playbook(&host_options.hosts, &host_options.connection)?;
         let hosts = session.selected_hosts("all")?;
@@ -73,13 +73,13 @@ impl Project {
                 Ok(0) => {}
                 Ok(count) => {
                     found_any = true;
-                    let what =
+                    let task_count =
                         if count == 1 { "1 task".to_owned() } else { format!("{count} tasks") };
                     let outcome = new_name.map_or_else(
                         || "forgotten".to_owned(),
                         |new_name| format!("renamed to {}", line(new_name)),
                     );
-                    print(&format!("{}: {what} of {}, {outcome}\n", line(&host), line(project)));
+                    print(&format!("{}: {task_count} of {}, {outcome}\n", line(&host), line(project)));
                 }
                 Err(error) => errors.push(*error),
             }

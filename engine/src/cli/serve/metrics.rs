@@ -62,7 +62,7 @@ impl Metrics {
     /// Renders all metrics in Prometheus's text exposition format.
     pub(super) fn text(&self) -> String {
         let mut out = String::new();
-        let mut family =
+        let mut write_metric =
             |name: &str, kind: &str, help: &str, samples: &dyn Fn(&JobMetrics) -> Samples| {
                 let _ = writeln!(out, "# HELP {name} {help}\n# TYPE {name} {kind}");
                 for (job, metrics) in &self.jobs {
@@ -75,8 +75,8 @@ impl Metrics {
                     }
                 }
             };
-        let one = |value: f64| vec![(String::new(), value)];
-        family(
+        let single_sample = |value: f64| vec![(String::new(), value)];
+        write_metric(
             "engine_job_runs_total",
             "counter",
             "Number of finished runs of a job, by exit code.",
@@ -87,25 +87,25 @@ impl Metrics {
                     .collect()
             },
         );
-        family("engine_job_running", "gauge", "1 while a job runs.", &|job| {
-            one(f64::from(u8::from(job.running)))
+        write_metric("engine_job_running", "gauge", "1 while a job runs.", &|job| {
+            single_sample(f64::from(u8::from(job.running)))
         });
-        family(
+        write_metric(
             "engine_job_last_begin_seconds",
             "gauge",
             "Start of a job's last run, in Unix time.",
-            &|job| one(job.start_time),
+            &|job| single_sample(job.start_time),
         );
-        family(
+        write_metric(
             "engine_job_last_duration_seconds",
             "gauge",
             "Duration of a job's last run.",
-            &|job| one(job.duration),
+            &|job| single_sample(job.duration),
         );
-        family("engine_job_last_exit_code", "gauge", "Exit code of a job's last run.", &|job| {
+        write_metric("engine_job_last_exit_code", "gauge", "Exit code of a job's last run.", &|job| {
             job.last_exit_code.map(|code| (String::new(), f64::from(code))).into_iter().collect()
         });
-        family(
+        write_metric(
             "engine_drifted_resources",
             "gauge",
             "Number of drifted resources on a host.",

@@ -15,15 +15,15 @@ impl Server {
     pub(super) async fn take_over(&self, job: &str) -> Option<u8> {
         // Open a new connection for each poll, in case the previous one has broken.
         let bus = Bus::new(self.bus.clone()?);
-        let left = match bus.abandoned_runs().await {
-            Ok(left) => left,
+        let abandoned_runs = match bus.abandoned_runs().await {
+            Ok(abandoned_runs) => abandoned_runs,
             Err(error) => {
                 eprint(&format!("{job}: {}\n", line(&error.to_string())));
                 return Some(EXIT_UNREACHABLE);
             }
         };
         let mut highest_exit_code = None;
-        for mut run in left {
+        for mut run in abandoned_runs {
             if *self.shutdown_requested.borrow() {
                 break;
             }
@@ -35,8 +35,8 @@ impl Server {
     /// Claims one abandoned run, resumes it in a child process and returns the exit code, or
     /// `EXIT_STALE` if this clone is at a different commit. Returns `None` if the run belongs to
     /// another project or cannot be claimed.
-    async fn resume_run(&self, job: &str, left: &mut AbandonedRun) -> Option<u8> {
-        let run = left.record.clone();
+    async fn resume_run(&self, job: &str, abandoned: &mut AbandonedRun) -> Option<u8> {
+        let run = abandoned.record.clone();
         let base_directory = self.folder.canonicalize().unwrap_or_else(|_| self.folder.clone());
         let folder = repository(&base_directory).unwrap_or(&base_directory).join(&run.folder);
         let playbooks: Vec<PathBuf> =
@@ -60,7 +60,7 @@ impl Server {
             ));
             return Some(EXIT_STALE);
         }
-        if !left.claim().await {
+        if !abandoned.claim().await {
             return None;
         }
         eprint(&format!("{job}: {started_by} is gone; resuming its run on {project} here\n"));
@@ -69,7 +69,7 @@ impl Server {
             without_bus_options(&run.arguments).into_iter().chain(takeover_flags).collect();
         let (code, _) = self.run_command_in(&folder, job, &arguments).await;
         if code == EXIT_DONE {
-            left.forget().await;
+            abandoned.forget().await;
         }
         Some(code)
     }

@@ -46,8 +46,8 @@ fn named_by_environment(home: Option<&Path>) -> Option<PathBuf> {
     Some(path)
 }
 
-/// Any user could have planted a file in a world-writable directory, and its settings can run
-/// programs.
+/// Returns `./ansible.cfg` if it exists, unless the directory is world-writable: any user could
+/// have planted the file, and its settings can run programs.
 fn in_current_directory() -> Option<PathBuf> {
     let path = Some(PathBuf::from(FILE_NAME)).filter(|path| path.is_file())?;
     if is_open_to_all(Path::new(".")) {

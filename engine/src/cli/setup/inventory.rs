@@ -51,7 +51,7 @@ pub(super) fn read_options(
     config: &Config,
     vault: &Arc<Vault>,
 ) -> Result<ReadOptions, Vec<Diagnostic>> {
-    let mut known = protocol::value::Map::default();
+    let mut extra_values = protocol::value::Map::default();
     for option in extra {
         for (name, binding) in extra_vars(option, vault)? {
             let value = match binding {
@@ -59,11 +59,11 @@ pub(super) fn read_options(
                 Binding::Value(value) => value,
                 Binding::Scope(_) | Binding::Scopes(_) => continue,
             };
-            known.insert(protocol::value::Value::str(name), value);
+            extra_values.insert(protocol::value::Value::str(name), value);
         }
     }
     Ok(ReadOptions {
-        extra: Arc::new(known),
+        extra: Arc::new(extra_values),
         lenient: options.lenient,
         ..config.inventory_read_options(vault)
     })

@@ -338,7 +338,7 @@ impl Session {
         self.more_settings.recorder.get_or_insert_default().clone()
     }
 
-    /// Makes runs fingerprint their changes, for saving a plan or applying a saved one.
+    /// Makes runs compute a keyed hash of each change, for saving a plan or applying a saved one.
     pub(crate) fn set_fingerprinter(&mut self, fingerprinter: Arc<Fingerprinter>) {
         self.settings.sealer = Some(fingerprinter);
     }
@@ -359,7 +359,8 @@ impl Session {
         Ok(())
     }
 
-    /// Makes runs remove what the project has created, including `packages` if that is true.
+    /// Makes runs remove what the project has created, without a limit on the number of resources.
+    /// Packages are uninstalled only if `packages` is true.
     pub(crate) fn set_destroy(&mut self, destroy: Arc<Destroy>, packages: bool) {
         // With `--limit`, the whole project is still removed from each selected host.
         self.settings.whole = destroy.is_whole_project();
@@ -396,7 +397,8 @@ impl Session {
         self.settings.project = project;
     }
 
-    /// Limits runs to the hosts or resources named by these `--target` values.
+    /// Limits runs to the hosts or resources named by these `--target` values, and stores the
+    /// parsed targets in `Settings::aims`.
     ///
     /// # Errors
     /// Fails if a target matches no host.
@@ -462,15 +464,16 @@ impl Session {
         self.settings.lock_timeout = std::time::Duration::from_secs(seconds);
     }
 
-    /// Stops hosts from recording tasks in their ledgers and from persisting pending handlers, for
-    /// one-off runs.
+    /// Stops hosts from updating their ledgers (their records of applied tasks) and from persisting
+    /// pending handlers, for one-off runs.
     pub(crate) fn disable_ledger(&mut self) {
         self.settings.remembers = false;
         self.settings.project = None;
     }
 
-    /// Switches to Ansible's behaviour: hosts run tasks in lockstep, check mode has no overlay, and
-    /// prompted values are not secret. No ledger is kept unless `keeps_ledger` is true.
+    /// Switches to Ansible's behaviour: hosts run tasks in lockstep, check mode does not simulate
+    /// the changes of earlier tasks, and prompted values are not secret. Hosts keep no ledger
+    /// (their record of applied tasks) unless `keeps_ledger` is true.
     pub(crate) fn use_ansible_behaviour(&mut self, keeps_ledger: bool) {
         self.settings.lockstep = true;
         self.settings.forgetful = true;
@@ -567,6 +570,8 @@ impl Session {
         self.text.is_some()
     }
 
+    /// Creates a run without starting it: an apply if `live`, a plan if there is a `prediction`,
+    /// and otherwise a run in check mode.
     fn create_run(
         &self,
         live: bool,

@@ -19,8 +19,8 @@ const DEFAULT_FORKS: usize = 50;
 /// Fails if a password cannot be read or the SSH arguments cannot be parsed.
 pub(super) fn resolve_settings(
     hosts: &InventoryOptions,
-    c: &ConnectionOptions,
-    p: &PlaybookOptions,
+    connection: &ConnectionOptions,
+    playbook_options: &PlaybookOptions,
     config: &Config,
 ) -> Result<(Settings, MoreSettings), Vec<Diagnostic>> {
     let number = |variable: &str, key: &str| {
@@ -29,16 +29,16 @@ pub(super) fn resolve_settings(
     let escalation = |variable: &str, key: &str| config.text(variable, "privilege_escalation", key);
     let ssh = |variable: &str, key: &str| config.text(variable, "ssh_connection", key);
     let common_args =
-        c.ssh_common_args.clone().or_else(|| ssh("ANSIBLE_SSH_COMMON_ARGS", "ssh_common_args"));
+        connection.ssh_common_args.clone().or_else(|| ssh("ANSIBLE_SSH_COMMON_ARGS", "ssh_common_args"));
     let extra =
-        c.ssh_extra_args.clone().or_else(|| ssh("ANSIBLE_SSH_EXTRA_ARGS", "ssh_extra_args"));
+        connection.ssh_extra_args.clone().or_else(|| ssh("ANSIBLE_SSH_EXTRA_ARGS", "ssh_extra_args"));
     let mut ssh_args = Vec::new();
     for text in [ssh("ANSIBLE_SSH_ARGS", "ssh_args"), common_args, extra].into_iter().flatten() {
         ssh_args.extend(transport::split_args(&text).map_err(|e| vec![*e])?);
     }
-    let passwords = Passwords::collect(c, config)?;
+    let passwords = Passwords::collect(connection, config)?;
     playbook::library::also(
-        c.module_path.iter().flat_map(|text| std::env::split_paths(text).collect::<Vec<_>>()),
+        connection.module_path.iter().flat_map(|text| std::env::split_paths(text).collect::<Vec<_>>()),
     );
     let mut more_settings = MoreSettings::default();
     more_settings.become_exe = escalation("ANSIBLE_BECOME_EXE", "become_exe");
@@ -53,17 +53,17 @@ pub(super) fn resolve_settings(
         .filter(|seconds| *seconds > 0)
         .map(std::time::Duration::from_secs);
     more_settings.lockstep =
-        c.lockstep || config.flag("ENGINE_LOCKSTEP", "engine", "lockstep") == Some(true);
+        connection.lockstep || config.flag("ENGINE_LOCKSTEP", "engine", "lockstep") == Some(true);
     more_settings.undo.limits = undo_limits(config)?;
     let settings = Settings {
-        connection: c.connection.clone().or_else(|| {
+        connection: connection.connection.clone().or_else(|| {
             config.text("ANSIBLE_TRANSPORT", "defaults", "transport").filter(|kind| kind != "smart")
         }),
-        user: c
+        user: connection
             .user
             .clone()
             .or_else(|| config.text("ANSIBLE_REMOTE_USER", "defaults", "remote_user")),
-        key_file: c
+        key_file: connection
             .private_key
             .clone()
             .or_else(|| config.text("ANSIBLE_PRIVATE_KEY_FILE", "defaults", "private_key_file")),
@@ -75,23 +75,23 @@ pub(super) fn resolve_settings(
         host_key_checking: config
             .flag("ANSIBLE_HOST_KEY_CHECKING", "defaults", "host_key_checking")
             .unwrap_or(true),
-        timeout: c.timeout.or_else(|| number("ANSIBLE_TIMEOUT", "timeout")).unwrap_or(10),
-        becomes: c.becomes
+        timeout: connection.timeout.or_else(|| number("ANSIBLE_TIMEOUT", "timeout")).unwrap_or(10),
+        becomes: connection.becomes
             || config.flag("ANSIBLE_BECOME", "privilege_escalation", "become").unwrap_or(false),
-        become_method: c
+        become_method: connection
             .become_method
             .clone()
             .or_else(|| escalation("ANSIBLE_BECOME_METHOD", "become_method")),
-        become_user: c
+        become_user: connection
             .become_user
             .clone()
             .or_else(|| escalation("ANSIBLE_BECOME_USER", "become_user")),
         become_password: passwords.escalation,
-        forks: c
+        forks: connection
             .forks
             .or_else(|| number("ANSIBLE_FORKS", "forks").map(|n| n as usize))
             .unwrap_or(DEFAULT_FORKS),
-        force_handlers: p.force_handlers
+        force_handlers: playbook_options.force_handlers
             || config.flag("ANSIBLE_FORCE_HANDLERS", "defaults", "force_handlers").unwrap_or(false),
         strategy: config.text("ANSIBLE_STRATEGY", "defaults", "strategy"),
         error_on_missing_handler: config
@@ -100,7 +100,7 @@ pub(super) fn resolve_settings(
         poll: config
             .text("ANSIBLE_POLL_INTERVAL", "defaults", "poll_interval")
             .and_then(|t| t.parse().ok()),
-        start_at: p.start_at_task.clone(),
+        start_at: playbook_options.start_at_task.clone(),
         no_log: config.flag("ANSIBLE_NO_LOG", "defaults", "no_log").unwrap_or(false),
         any_errors_fatal: config
             .flag("ANSIBLE_ANY_ERRORS_FATAL", "defaults", "any_errors_fatal")
@@ -115,9 +115,9 @@ pub(super) fn resolve_settings(
         resumes: false,
         lock_timeout: std::time::Duration::from_secs(LOCK_TIMEOUT),
         whole: hosts.limit.is_none()
-            && p.tags.is_empty()
-            && p.skip_tags.is_empty()
-            && p.start_at_task.is_none(),
+            && playbook_options.tags.is_empty()
+            && playbook_options.skip_tags.is_empty()
+            && playbook_options.start_at_task.is_none(),
         prompts: Prompts::new(std::io::stdin().is_terminal().then_some(read_answer)),
         sealer: None,
     };

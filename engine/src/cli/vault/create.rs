@@ -10,7 +10,7 @@ use std::path::PathBuf;
 #[derive(Debug, clap::Args)]
 pub(super) struct Create {
     #[command(flatten)]
-    sealing: EncryptOptions,
+    encryption: EncryptOptions,
     /// File to create; it must not already exist
     file: PathBuf,
 }
@@ -23,7 +23,7 @@ impl Create {
                 "to change it: `engine vault edit`; to encrypt it: `engine vault encrypt`",
             )]);
         }
-        let secret = self.sealing.secret()?;
+        let secret = self.encryption.secret()?;
         let plaintext = private::edit_in_editor(&self.file, b"")?;
         write(&self.file, seal(&plaintext, &secret)?.as_bytes())?;
         Ok(EXIT_DONE)

@@ -10,7 +10,7 @@ use std::path::PathBuf;
 #[derive(Debug, clap::Args)]
 pub(super) struct Encrypt {
     #[command(flatten)]
-    sealing: EncryptOptions,
+    encryption: EncryptOptions,
     /// Files to encrypt; `-` or no argument reads stdin and writes to stdout
     files: Vec<PathBuf>,
     /// Write to this file instead of replacing the input; `-` is stdout. Accepts only one input
@@ -32,7 +32,7 @@ impl Encrypt {
             }
             plaintexts.push((output_path(file, &files, self.output.as_ref())?, bytes));
         }
-        let secret = self.sealing.secret()?;
+        let secret = self.encryption.secret()?;
         for (path, bytes) in plaintexts {
             write(&path, seal(&bytes, &secret)?.as_bytes())?;
         }

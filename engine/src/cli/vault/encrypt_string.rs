@@ -11,7 +11,7 @@ use std::path::{Path, PathBuf};
 #[derive(Debug, clap::Args)]
 pub(super) struct EncryptString {
     #[command(flatten)]
-    sealing: EncryptOptions,
+    encryption: EncryptOptions,
     /// Values to encrypt; `-` reads a value from stdin
     ///
     /// Arguments are visible in shell history and process lists, so prefer `--prompt` or stdin for
@@ -40,7 +40,7 @@ impl EncryptString {
                 "pass a value, `-` to read standard input, or `--prompt` to enter it interactively",
             )]);
         }
-        let secret = self.sealing.secret()?;
+        let secret = self.encryption.secret()?;
         let texts: Vec<String> = values
             .iter()
             .map(|(name, value)| to_vault_block(name.as_deref(), value, &secret))

@@ -62,7 +62,7 @@ pub(super) fn executable_path() -> String {
 /// Converts an argument to an option entry, using Ansible's names for its type and default.
 fn option(argument: &Json) -> Json {
     let kind = argument["type"].as_str().unwrap_or("any");
-    let word = match kind.trim_start_matches("list of ") {
+    let ansible_type = match kind.trim_start_matches("list of ") {
         "string" => "str",
         "boolean" => "bool",
         "integer" => "int",
@@ -74,9 +74,9 @@ fn option(argument: &Json) -> Json {
     let is_list = kind.starts_with("list of ");
     let mut option = Map::new();
     let mut set_field = |name: &str, value: Json| _ = option.insert(name.to_owned(), value);
-    set_field("type", if is_list { "list" } else { word }.into());
+    set_field("type", if is_list { "list" } else { ansible_type }.into());
     if is_list {
-        set_field("elements", word.into());
+        set_field("elements", ansible_type.into());
     }
     let description = argument["description"].as_str().unwrap_or_default().trim();
     set_field(
@@ -87,19 +87,19 @@ fn option(argument: &Json) -> Json {
         set_field("required", true.into());
     }
     if let Some(default) = argument["default"].as_str() {
-        set_field("default", parse_default(default, if is_list { "list" } else { word }));
+        set_field("default", parse_default(default, if is_list { "list" } else { ansible_type }));
     }
     for name in ["aliases", "choices"] {
         if argument[name].as_array().is_some_and(|words| !words.is_empty()) {
             set_field(name, argument[name].clone());
         }
     }
-    if let Some(inner) = argument["options"].as_array() {
-        let inner: Map<String, Json> = inner
+    if let Some(suboptions) = argument["options"].as_array() {
+        let suboptions: Map<String, Json> = suboptions
             .iter()
-            .filter_map(|one| Some((one["name"].as_str()?.to_owned(), self::option(one))))
+            .filter_map(|suboption| Some((suboption["name"].as_str()?.to_owned(), self::option(suboption))))
             .collect();
-        set_field("suboptions", inner.into());
+        set_field("suboptions", suboptions.into());
     }
     Json::Object(option)
 }
@@ -107,15 +107,15 @@ fn option(argument: &Json) -> Json {
 /// Parses a default, which declarations store as a string, into JSON of the Ansible type `kind`. A
 /// `dict` is always empty.
 fn parse_default(text: &str, kind: &str) -> Json {
-    let other = || json!(text);
+    let as_string = || json!(text);
     match kind {
         "list" if matches!(text, "" | "[]") => json!([]),
         "list" => text.split(',').collect(),
         "dict" => json!({}),
-        "bool" => text.parse::<bool>().map_or_else(|_| other(), Json::from),
-        "int" => text.parse::<i64>().map_or_else(|_| other(), Json::from),
-        "float" => text.parse::<f64>().map_or_else(|_| other(), Json::from),
-        _ => other(),
+        "bool" => text.parse::<bool>().map_or_else(|_| as_string(), Json::from),
+        "int" => text.parse::<i64>().map_or_else(|_| as_string(), Json::from),
+        "float" => text.parse::<f64>().map_or_else(|_| as_string(), Json::from),
+        _ => as_string(),
     }
 }
 

@@ -103,7 +103,7 @@ impl Catalog {
             all.extend(
                 BuiltinModule::all()
                     .into_iter()
-                    .map(|known| (built_in::full_name(known), Entry::Builtin(known))),
+                    .map(|builtin| (built_in::full_name(builtin), Entry::Builtin(builtin))),
             );
         }
         all
@@ -139,7 +139,7 @@ impl Catalog {
     /// for filter and test files, which may contain several plugins.
     pub(super) fn summary(&self, kind: &str, entry: &Entry) -> Option<String> {
         let files = match entry {
-            Entry::Builtin(known) => return Some(built_in::summary(*known)),
+            Entry::Builtin(builtin) => return Some(built_in::summary(*builtin)),
             Entry::Files(_, files) => files,
         };
         let short_description = files.iter().find_map(|path| {

@@ -10,14 +10,14 @@ use std::path::{Path, PathBuf};
 /// Merges the fragments named in `extends_documentation_fragment` into `doc`. Adds a note for each
 /// fragment that is not installed.
 pub(super) fn merge_fragments(doc: &mut Map<String, Json>, base_path: &Path) {
-    let named = match doc.remove("extends_documentation_fragment") {
+    let fragment_names = match doc.remove("extends_documentation_fragment") {
         Some(Json::String(text)) => text.split(',').map(|name| name.trim().to_owned()).collect(),
         Some(Json::Array(names)) => {
             names.iter().filter_map(|name| Some(name.as_str()?.trim().to_owned())).collect()
         }
         _ => Vec::new(),
     };
-    for name in named {
+    for name in fragment_names {
         match read_fragment(&name, base_path) {
             Some(Json::Object(fragment)) => merge(doc, fragment),
             _ => {
@@ -77,7 +77,7 @@ fn merge(doc: &mut Map<String, Json>, fragment: Map<String, Json>) {
             {
                 let before = match doc_value.take() {
                     Json::Array(items) => items,
-                    one => vec![one],
+                    single => vec![single],
                 };
                 *doc_value = before.into_iter().chain(fragment_value).collect();
             }

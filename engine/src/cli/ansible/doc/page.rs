@@ -17,12 +17,12 @@ pub(super) fn render_plugin(kind: &str, documented: &Json) -> String {
     let description =
         if doc["description"].is_null() { &doc["short_description"] } else { &doc["description"] };
     paragraphs(description).iter().for_each(|part| write_wrapped(part, 2, &mut out));
-    if let Some(why) = doc.get("deprecated") {
-        let _ = writeln!(out, "\nDEPRECATED: {}", one_line(&why["why"]));
+    if let Some(deprecation) = doc.get("deprecated") {
+        let _ = writeln!(out, "\nDEPRECATED: {}", one_line(&deprecation["why"]));
         let _ = writeln!(
             out,
             "  instead: {}",
-            one_line(why.get("alternative").or(why.get("alternatives")).unwrap_or(&Json::Null))
+            one_line(deprecation.get("alternative").or(deprecation.get("alternatives")).unwrap_or(&Json::Null))
         );
     }
     if doc["options"].as_object().is_some_and(|all| !all.is_empty()) {
@@ -90,12 +90,12 @@ pub(super) fn render_role(name: &str, documented: &Json) -> String {
 }
 
 /// Appends options or return values to the page `out`, recursing into their suboptions.
-fn write_options(all: &Json, indent: usize, out: &mut String) {
-    for (name, spec) in all.as_object().into_iter().flatten() {
+fn write_options(options: &Json, indent: usize, out: &mut String) {
+    for (name, spec) in options.as_object().into_iter().flatten() {
         let marker = if spec["required"] == Json::Bool(true) { '=' } else { '-' };
         let _ = writeln!(out, "{:indent$}{marker} {}", "", line(name));
-        let inner = indent + 6;
-        paragraphs(&spec["description"]).iter().for_each(|part| write_wrapped(part, inner, out));
+        let inner_indent = indent + 6;
+        paragraphs(&spec["description"]).iter().for_each(|part| write_wrapped(part, inner_indent, out));
         let mut properties: Vec<(&String, &Json)> =
             spec.as_object().into_iter().flatten().collect();
         properties.sort_by_key(|(name, _)| name.as_str());
@@ -109,31 +109,31 @@ fn write_options(all: &Json, indent: usize, out: &mut String) {
                     | "contains"
                     | "version_added_collection"
             ) {
-                write_wrapped(&format!("{name}: {}", one_line(value)), inner + 2, out);
+                write_wrapped(&format!("{name}: {}", one_line(value)), inner_indent + 2, out);
             }
         }
-        for deeper in
+        for nested_key in
             ["options", "suboptions", "contains"].iter().filter(|name| spec[**name].is_object())
         {
-            let _ = writeln!(out, "{:inner$}{deeper}:\n", "");
-            write_options(&spec[*deeper], inner + 2, out);
+            let _ = writeln!(out, "{:inner_indent$}{nested_key}:\n", "");
+            write_options(&spec[*nested_key], inner_indent + 2, out);
         }
         out.push('\n');
     }
 }
 
 /// Formats one `seealso` entry as a line of text.
-fn format_see_also(other: &Json) -> String {
-    let text = |name: &str| one_line(&other[name]);
-    let rest = if other["description"].is_null() {
+fn format_see_also(entry: &Json) -> String {
+    let text = |name: &str| one_line(&entry[name]);
+    let rest = if entry["description"].is_null() {
         String::new()
     } else {
         format!(": {}", text("description"))
     };
-    match (other.get("module"), other.get("plugin")) {
+    match (entry.get("module"), entry.get("plugin")) {
         (Some(_), _) => format!("Module {}{rest}", text("module")),
         (None, Some(_)) => format!("{} plugin {}{rest}", text("plugin_type"), text("plugin")),
-        _ if other.get("link").is_some() => format!("{} <{}>{rest}", text("name"), text("link")),
+        _ if entry.get("link").is_some() => format!("{} <{}>{rest}", text("name"), text("link")),
         _ => format!("{}{rest}", text("name")),
     }
 }

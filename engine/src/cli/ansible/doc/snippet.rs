@@ -13,9 +13,9 @@ const COMMENT_WIDTH: usize = 50;
 /// `lookup(…)` call for a lookup, or else a commented `plugin:` configuration.
 pub(super) fn render(kind: &str, name: &str, documented: &Json) -> String {
     let doc = &documented["doc"];
-    let all = doc["options"].as_object();
+    let option_specs = doc["options"].as_object();
     if kind == "lookup" {
-        let options: String = all
+        let options: String = option_specs
             .into_iter()
             .flatten()
             .filter(|(option, _)| *option != "_terms")
@@ -35,7 +35,7 @@ pub(super) fn render(kind: &str, name: &str, documented: &Json) -> String {
     };
     let mut out = header;
     for (option, spec) in
-        all.into_iter().flatten().filter(|(option, _)| *option != "plugin" || kind == "module")
+        option_specs.into_iter().flatten().filter(|(option, _)| *option != "plugin" || kind == "module")
     {
         let required = if spec["required"] == Json::Bool(true) { "(required) " } else { "" };
         let text = format!("{required}{}", paragraphs(&spec["description"]).join(" "));

@@ -24,7 +24,7 @@ const MAX_SHARED_DEFINITIONS: usize = 10;
 pub(super) fn render(explanation: &Explanation, paint: Paint) -> String {
     let mut page = Page { text: String::new(), paint };
     for answer in &explanation.values {
-        page.answer(0, answer, true);
+        page.write_answer(0, answer, true);
     }
     if !explanation.task_values.is_empty() {
         page.paragraph();
@@ -34,9 +34,9 @@ pub(super) fn render(explanation: &Explanation, paint: Paint) -> String {
         explanation
             .task_values
             .iter()
-            .for_each(|answer| page.answer(1, answer, shows_all_definitions));
+            .for_each(|answer| page.write_answer(1, answer, shows_all_definitions));
     }
-    explanation.tasks.iter().for_each(|answer| page.task(answer));
+    explanation.tasks.iter().for_each(|answer| page.write_task(answer));
     if !explanation.notes.is_empty() {
         page.paragraph();
     }
@@ -64,10 +64,10 @@ impl Page {
 
     /// Prints the variable that was asked for. Unless `shows_all_definitions`, only its winning
     /// definition is included.
-    fn answer(&mut self, depth: usize, answer: &Answer<Variable>, shows_all_definitions: bool) {
+    fn write_answer(&mut self, depth: usize, answer: &Answer<Variable>, shows_all_definitions: bool) {
         self.paragraph();
         let variable = &answer.result;
-        self.value(depth, variable, true);
+        self.write_value(depth, variable, true);
         self.line(depth + 1, &self.paint.dim(&format!("on {}", host_list(&answer.hosts))));
         if answer.seen_by.is_empty() {
             self.line(depth + 1, &self.paint.dim("outside the playbook: no play selects the host"));
@@ -81,16 +81,16 @@ impl Page {
             self.line(depth + 1, &self.paint.dim(&more));
         }
         if shows_all_definitions {
-            self.details(depth + 1, variable);
+            self.write_details(depth + 1, variable);
         } else {
-            let is_used = |one: &&Definition| one.status != DefinitionStatus::Overridden;
+            let is_used = |definition: &&Definition| definition.status != DefinitionStatus::Overridden;
             let used: Vec<&Definition> = variable.definitions.iter().filter(is_used).collect();
-            self.definitions(depth + 1, &used);
+            self.write_definitions(depth + 1, &used);
         }
     }
 
     /// Prints `name = value`, or why there is no value.
-    fn value(&mut self, depth: usize, variable: &Variable, is_subject: bool) {
+    fn write_value(&mut self, depth: usize, variable: &Variable, is_subject: bool) {
         let name = self.paint.bold(&line(&variable.name));
         let repeated =
             if variable.repeated { self.paint.dim("  (see above)") } else { String::new() };
@@ -127,18 +127,18 @@ impl Page {
     }
 
     /// Prints a variable's definitions and the variables that it is built from.
-    fn details(&mut self, depth: usize, variable: &Variable) {
-        self.definitions(depth, &variable.definitions.iter().collect::<Vec<_>>());
-        self.variables(depth, "built from:", &variable.built_from, variable.truncated);
+    fn write_details(&mut self, depth: usize, variable: &Variable) {
+        self.write_definitions(depth, &variable.definitions.iter().collect::<Vec<_>>());
+        self.write_variables(depth, "built from:", &variable.built_from, variable.truncated);
     }
 
-    fn variables(&mut self, depth: usize, title: &str, variables: &[Variable], is_truncated: bool) {
+    fn write_variables(&mut self, depth: usize, title: &str, variables: &[Variable], is_truncated: bool) {
         if !variables.is_empty() || is_truncated {
             self.line(depth, title);
         }
         for variable in variables {
-            self.value(depth + 1, variable, false);
-            self.details(depth + 2, variable);
+            self.write_value(depth + 1, variable, false);
+            self.write_details(depth + 2, variable);
         }
         if is_truncated {
             self.line(depth + 1, "and more");
@@ -146,7 +146,7 @@ impl Page {
     }
 
     /// Prints definitions as a table.
-    fn definitions(&mut self, depth: usize, definitions: &[&Definition]) {
+    fn write_definitions(&mut self, depth: usize, definitions: &[&Definition]) {
         let is_shared = definitions.iter().any(|definition| !definition.hosts.is_empty());
         let count = if is_shared { MAX_SHARED_DEFINITIONS } else { definitions.len() };
         let rows: Vec<(&Definition, String, String)> = definitions
@@ -187,7 +187,8 @@ impl Page {
         }
     }
 
-    fn task(&mut self, answer: &Answer<TaskUse>) {
+    /// Prints a task: its hosts, whether it runs, its arguments, its variables and its content.
+    fn write_task(&mut self, answer: &Answer<TaskUse>) {
         self.paragraph();
         let task = &answer.result;
         for Viewpoint { task: name, place, item, .. } in &answer.seen_by {
@@ -212,7 +213,7 @@ impl Page {
         if let Some(error) = &task.error {
             self.line(1, &format!("{}: {}", self.paint.red("error"), line(error)));
         }
-        self.variables(1, "variables:", &task.variables, task.truncated);
+        self.write_variables(1, "variables:", &task.variables, task.truncated);
         if let Some(content) = &task.content {
             self.line(1, "content:");
             content.lines().for_each(|text| self.line(2, &format!("| {}", line(text))));
@@ -224,6 +225,7 @@ fn host_list(hosts: &[String]) -> String {
     names(&hosts.iter().map(String::as_str).collect::<Vec<_>>())
 }
 
+/// Describes where a variable was evaluated: in a task, or at the start of a play.
 fn describe_viewpoint(viewpoint: &Viewpoint) -> String {
     let place = line(&viewpoint.place);
     match &viewpoint.task {
@@ -244,6 +246,7 @@ fn location(definition: &Definition) -> String {
     definition.line.map_or_else(|| file.to_string(), |number| format!("{file}:{number}"))
 }
 
+/// Formats a definition's precedence level, with its number and its inventory group.
 fn level(definition: &Definition) -> String {
     let mut text = definition.level.to_owned();
     text.extend(definition.precedence.map(|number| format!(" ({number})")));
