@@ -188,7 +188,7 @@ impl Api {
                 self.server.name
             ),
         );
-        error.note(format!("asked for {url}"))
+        error.note(format!("request URL: {url}"))
     }
 
     /// Returns one version of a collection, or `None` if the server does not have it.

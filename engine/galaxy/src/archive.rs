@@ -190,7 +190,7 @@ impl Tree {
         for (path, link_target) in copies {
             let from = link_target
                 .strip_prefix(&self.root)
-                .ok_or_else(|| format!("`{path}` is a link to a file outside"))?;
+                .ok_or_else(|| format!("`{path}` is a link to a file outside the role or collection"))?;
             let target = folder.join(&path);
             let copy = || {
                 std::fs::create_dir_all(target.parent().unwrap_or(folder))
@@ -201,7 +201,7 @@ impl Tree {
         for (path, entry) in &self.entries {
             let Entry::Link(target) = entry else { continue };
             if !link_stays_inside_root(path, target) {
-                return Err(format!("the link `{path}` leads out of it, to `{target}`"));
+                return Err(format!("the link `{path}` points outside the installation directory, to `{target}`"));
             }
             let link = folder.join(path);
             let link_result = std::fs::create_dir_all(link.parent().unwrap_or(folder))
@@ -325,7 +325,7 @@ fn normalize_member_path(path: &[u8]) -> io::Result<String> {
         match part {
             Component::Normal(part) => parts.push(part.to_string_lossy()),
             Component::CurDir => {}
-            _ => return Err(entry_error(text, "leads out of the archive")),
+            _ => return Err(entry_error(text, "points outside the archive")),
         }
     }
     if text.len() > MAX_PATH_BYTES {
@@ -539,20 +539,20 @@ mod tests {
     #[test]
     fn entries_cannot_escape_the_directory() {
         for (members, why) in [
-            (&[("../x", "")][..], "leads out of the archive"),
-            (&[("/etc/x", "")], "leads out of the archive"),
-            (&[("a/../../x", "")], "leads out of the archive"),
+            (&[("../x", "")][..], "points outside the archive"),
+            (&[("/etc/x", "")], "points outside the archive"),
+            (&[("a/../../x", "")], "points outside the archive"),
             (&[("l", "-> /etc"), ("l/x", "")], "is inside a symlinked directory"),
             (&[("l", "-> a"), ("l", "text")], "is inside a symlinked directory"),
-            (&[("l", "-> /etc/passwd")], "leads out of it"),
-            (&[("l", "-> ../x")], "leads out of it"),
-            (&[("a/b/l", "-> ../../../x")], "leads out of it"),
+            (&[("l", "-> /etc/passwd")], "points outside the installation directory"),
+            (&[("l", "-> ../x")], "points outside the installation directory"),
+            (&[("a/b/l", "-> ../../../x")], "points outside the installation directory"),
             // `deep` points to a directory near the root, from which `../..` escapes.
             (
                 &[("a/b/deep", "-> ../../top"), ("top/x", ""), ("evil", "-> a/b/deep/../..")],
-                "leads out of it",
+                "points outside the installation directory",
             ),
-            (&[("h", "== /etc/passwd")], "leads out of the archive"),
+            (&[("h", "== /etc/passwd")], "points outside the archive"),
             (&[("h", "== none")], "is a link to a missing file"),
             (&[("d", "device")], "is a device or a pipe"),
         ] {

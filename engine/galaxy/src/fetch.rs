@@ -41,7 +41,7 @@ pub fn download(url: &str, server: &Server) -> Result<LargeContent> {
         Some(200) => Ok(response.body),
         status => {
             let error_text = format!(
-                "{display_url} cannot be downloaded: the server answered {} {}",
+                "{display_url} cannot be downloaded: the server responded with {} {}",
                 status.unwrap_or_default(),
                 response.reason
             );
@@ -157,7 +157,7 @@ pub fn git(url: &str, version: Option<&str>, folder: Option<&str>) -> Result<Che
     let git = |args: &[&str]| run("git", args, temp_dir.path());
     let git_error = |error_text: String| {
         let error = Diagnostic::input(format!(
-            "git cannot get {}{display_url}",
+            "git cannot fetch {}{display_url}",
             version.map(|version| format!("`{version}` of ")).unwrap_or_default()
         ));
         Box::new(error.note(error_text).hint("check that `git ls-remote` works with this URL. The version must be a tag, branch or commit"))
@@ -226,7 +226,7 @@ pub fn mercurial(url: &str, version: Option<&str>) -> Result<Checkout> {
     let url = absolute_url.to_str().unwrap_or(url);
     let hg_error = |error_text: String| {
         Box::new(
-            Diagnostic::input(format!("hg cannot get `{version}` of {}", without_password(url)))
+            Diagnostic::input(format!("hg cannot fetch `{version}` of {}", without_password(url)))
                 .note(error_text),
         )
     };

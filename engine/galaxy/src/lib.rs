@@ -144,7 +144,7 @@ impl Installer<'_> {
             let loaded = loaded?;
             if package.locked.content.is_some() && package.locked.content != loaded.locked.content {
                 let error = Diagnostic::input(format!(
-                    "the {} `{}` is not what was locked: its files differ",
+                    "the {} `{}` does not match the lock file: its files differ",
                     package.kind.word(),
                     package.locked.name
                 ));
@@ -187,7 +187,7 @@ impl Installer<'_> {
             let matching = found.into_iter().find(|found| found.locked.name == locked.name);
             return matching.ok_or_else(|| {
                 Box::new(Diagnostic::input(format!(
-                    "`{}` is not in {} any more",
+                    "`{}` is no longer in {}",
                     locked.name, locked.source
                 )))
             });
@@ -230,7 +230,7 @@ impl Installer<'_> {
             }
         }
         let error = Diagnostic::input(format!(
-            "{} has no collection `{}` {version} any more",
+            "{} no longer has the collection `{}` {version}",
             locked.source, locked.name
         ));
         Err(Box::new(error.hint("`engine install --upgrade` looks for another version")))

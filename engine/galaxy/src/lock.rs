@@ -190,7 +190,7 @@ impl Lock {
             };
             if !is_name(&entry.name) {
                 return Err(Box::new(Diagnostic::input(format!(
-                    "`{}` names a {} `{}`",
+                    "`{}` contains the invalid {} name `{}`",
                     path.display(),
                     kind.word(),
                     entry.name

@@ -147,7 +147,7 @@ pub fn check(tree: &mut Tree) -> Result<Collection, String> {
             (None, None) => {}
             (None, Some(_)) if listed.name.ends_with(".pyc") => {}
             (None, Some(_)) => {
-                return Err(format!("`{}` is missing, which `FILES.json` lists", listed.name));
+                return Err(format!("`{}` is listed in `FILES.json` but is missing", listed.name));
             }
             (Some(_), _) => {
                 return Err(format!(
@@ -200,7 +200,7 @@ pub fn source(folder: &Path) -> Result<Option<Collection>> {
     })?;
     if !super::requirements::is_collection_name(&info.full_name()) {
         let error = Diagnostic::input(format!(
-            "`{}` names a collection `{}`",
+            "`{}` contains the invalid collection name `{}`",
             path.display(),
             info.full_name()
         ));

@@ -192,7 +192,7 @@ fn unpack(wheel: &[u8], destination: &Path) -> io::Result<()> {
         let mut file = archive.by_index(number)?;
         let name = file
             .enclosed_name()
-            .ok_or_else(|| io::Error::other("a wheel has a path that leads out of it"))?;
+            .ok_or_else(|| io::Error::other("a path in a wheel points outside the wheel"))?;
         let is_compiled = name.extension().is_some_and(|extension| extension == "so");
         if file.is_dir() || is_compiled || name.starts_with("ansible_test") {
             continue;

@@ -180,7 +180,7 @@ fn parse(
     let Some(pairs) = node.as_map() else {
         return input_error(
             &node,
-            "requirements are a list of roles, or a dictionary with `roles` and `collections`",
+            "requirements must be a list of roles, or a dictionary with `roles` and `collections`",
         );
     };
     let mut requirements = Vec::new();
@@ -200,7 +200,7 @@ fn parse(
             other => {
                 let name = other.unwrap_or_default();
                 let error =
-                    Diagnostic::input(format!("requirements have no key `{name}`")).at(key.place());
+                    Diagnostic::input(format!("unknown key `{name}` in the requirements file")).at(key.place());
                 return Err(Box::new(
                     error
                         .nearest(name, ["roles", "collections"])
@@ -328,11 +328,11 @@ impl File<'_> {
             let name = key.as_str().unwrap_or_default();
             if !keys.contains(&name) {
                 let warning =
-                    Diagnostic::input(format!("{entry_kind} in requirements has no key `{name}`"))
+                    Diagnostic::input(format!("unknown key `{name}` in the requirement for {entry_kind}"))
                         .at(key.place());
                 let warning = warning
                     .nearest(name, keys.iter().copied())
-                    .note(format!("it may have {}", keys.join(", ")));
+                    .note(format!("the valid keys are {}", keys.join(", ")));
                 self.warnings.borrow_mut().push(warning);
             }
         }
@@ -382,7 +382,7 @@ impl File<'_> {
                 name = None;
             }
         } else {
-            return input_error(entry, "a role is a name, or a dictionary with `src`");
+            return input_error(entry, "a role must be a name, or a dictionary with `src`");
         }
         version = version.filter(|version| !version.is_empty());
         let Some(source) = src.take().filter(|src| !src.is_empty()) else {
@@ -394,7 +394,7 @@ impl File<'_> {
                 scm.unwrap_or_default()
             ))
             .at(entry.place());
-            Box::new(error.hint("`scm` is `git` or `hg`"))
+            Box::new(error.hint("`scm` must be `git` or `hg`"))
         })?;
         let on_galaxy = matches!(origin, Origin::Galaxy(..));
         if on_galaxy && source.split('.').count() != 2 {
@@ -435,7 +435,7 @@ impl File<'_> {
                 (text(entry, "version"), text(entry, "source"), text(entry, "type"));
             signatures = entry.get("signatures").map(string_list).unwrap_or_default();
         } else {
-            return input_error(entry, "a collection is a name, or a dictionary with `name`");
+            return input_error(entry, "a collection must be a name, or a dictionary with `name`");
         }
         // For a non-Galaxy type, `name` may be the collection's name and `source` its location.
         let source_is_location =
@@ -474,7 +474,7 @@ impl File<'_> {
                         Diagnostic::input(format!("`{fqcn}` is not a valid name for a collection"))
                             .at(entry.place());
                     return Err(Box::new(
-                        error.hint("names are `namespace.name`, of letters, digits and `_`"),
+                        error.hint("use the form `namespace.name`, with only letters, digits and `_`"),
                     ));
                 }
                 collection_name = Some(fqcn.to_owned());

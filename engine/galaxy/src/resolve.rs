@@ -350,7 +350,7 @@ impl Installer<'_> {
             self.servers.iter().map(|api| api.server.name.as_str()).collect();
         Err(Box::new(
             error
-                .note(format!("asked: {}", server_names.join(", ")))
+                .note(format!("servers queried: {}", server_names.join(", ")))
                 .hint("for a role from another source, specify its URL: `src: https://…`"),
         ))
     }

@@ -116,7 +116,7 @@ pub fn configured(setting: Setting<'_>, options: &Options) -> Result<Vec<Server>
                 .filter(|text| !text.is_empty())
         };
         let Some(url) = server_setting("url") else {
-            let error = Diagnostic::input(format!("the galaxy server `{name}` has no address"));
+            let error = Diagnostic::input(format!("the galaxy server `{name}` has no URL"));
             return Err(Box::new(
                 error
                     .note("it is listed in `server_list`")
@@ -407,7 +407,7 @@ impl Server {
     pub(super) fn http_error(&self, url: &str, response: &Response) -> Diagnostic {
         let error = self.server_error(
             url,
-            &format!("it answered {} {}", response.status.unwrap_or_default(), response.reason),
+            &format!("it responded with {} {}", response.status.unwrap_or_default(), response.reason),
         );
         // Galaxy returns the details in an `errors` list.
         let json: Json = serde_json::from_slice(&response.body).unwrap_or_default();
@@ -438,7 +438,7 @@ impl Server {
             Kind::System,
             format!("the galaxy server {} cannot be used: {why}", without_password(&self.name)),
         );
-        error.note(format!("asked for {}", without_password(url)))
+        error.note(format!("request URL: {}", without_password(url)))
     }
 }
 

@@ -264,7 +264,7 @@ impl<'a> Solver<'a> {
         Box::new(match available {
             [] => error.hint("check the name. To use another server, set `source`, or `server_list` in `ansible.cfg`"),
             [_] => error.note(format!("selected: {version_list}")),
-            _ => error.note(format!("there are {version_list}")),
+            _ => error.note(format!("available versions: {version_list}")),
         })
     }
 
@@ -384,7 +384,7 @@ impl<'a> Solver<'a> {
 
 /// Returns the error for a collection that requires a different ansible-core version.
 pub(super) fn incompatible_core_error(name: &str, why: &str) -> Diagnostic {
-    let error = Diagnostic::input(format!("the collection `{name}` is not installed: {why}"));
+    let error = Diagnostic::input(format!("the collection `{name}` cannot be installed: {why}"));
     error.hint(
         "`collections_on_ansible_version_mismatch = ignore` in `ansible.cfg` installs it anyway",
     )

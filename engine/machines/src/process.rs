@@ -100,7 +100,7 @@ pub(crate) fn quit(directory: &Path) -> Result<()> {
     let deadline = Instant::now() + QUIT_TIMEOUT;
     while is_running(directory)? {
         if Instant::now() > deadline {
-            let mut error = system_error(format!("QEMU in `{}` does not exit", directory.display()));
+            let mut error = system_error(format!("QEMU in `{}` did not exit", directory.display()));
             error.notes.extend(response.err().map(|why| why.to_string()));
             let lock = directory.join(LOCK_FILE);
             return Err(Box::new(

@@ -493,7 +493,7 @@ fn check_extra_vars(
             Some(_) => {
                 return Err(vec![Diagnostic::new(
                     Kind::Stale,
-                    format!("`-e` with {names} is not what the plan was made with"),
+                    format!("the plan was made with a different `-e` for {names}"),
                 )]);
             }
             None => {

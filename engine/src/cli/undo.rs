@@ -282,7 +282,7 @@ impl UndoOnFailure {
         if hosts.is_empty() {
             return;
         }
-        eprint("\nThe apply has failed, and is undone (`--undo-on-failure`).\n");
+        eprint("\nThe apply failed; undoing its changes (`--undo-on-failure`).\n");
         let mut session = session.clone();
         session.limit_to(&hosts);
         let target = UndoTarget::Runs(vec![run.undo_id().to_owned()]);

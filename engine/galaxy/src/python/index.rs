@@ -25,7 +25,7 @@ pub(super) fn fetch(index: &str, wheel: &Wheel) -> Result<LargeContent, String> 
     if page.status != Some(200) {
         let status = page.status.unwrap_or_default();
         return Err(format!(
-            "{display_url} cannot be read: the server answered {status} {}",
+            "{display_url} cannot be read: the server responded with {status} {}",
             page.reason
         ));
     }

@@ -73,7 +73,7 @@ impl Enroll {
         let login_file = temp_dir.path().join("login");
         if let Some(login) = &login {
             write::private(&login_file, login.as_bytes())
-                .map_err(|e| system_error("cannot write the login for the bus", e))?;
+                .map_err(|e| system_error("cannot write the message bus credentials", e))?;
         }
         let variables = json!({
             "architecture": self.architecture.as_deref().unwrap_or(std::env::consts::ARCH),

@@ -61,7 +61,7 @@ const ROLE_FILES: [(&str, &str); 8] = [
         "# NAME\n\nWhat the role does, and on which systems.\n\n## Variables\n\n| variable | default | meaning |\n|---|---|---|\n\n## Example\n\n```yaml\n- hosts: all\n  roles:\n    - NAME\n```\n",
     ),
     ("defaults/main.yml", "---\n# Variables that users of the role may set.\n"),
-    ("handlers/main.yml", "---\n# Tasks that others notify.\n"),
+    ("handlers/main.yml", "---\n# Handlers, which run when a task notifies them.\n"),
     (
         "meta/main.yml",
         "---\ngalaxy_info:\n  role_name: NAME\n  author: your name\n  description: what the role does\n  license: MIT\n  min_ansible_version: \"2.15\"\n  galaxy_tags: []\ndependencies: []\n",
@@ -69,7 +69,7 @@ const ROLE_FILES: [(&str, &str); 8] = [
     ("tasks/main.yml", "---\n# What the role does.\n"),
     ("tests/inventory", "localhost ansible_connection=local\n"),
     ("tests/test.yml", "---\n- hosts: localhost\n  roles:\n    - NAME\n"),
-    ("vars/main.yml", "---\n# Variables that users of the role leave alone.\n"),
+    ("vars/main.yml", "---\n# Variables that users of the role should not override.\n"),
 ];
 /// The empty directories of a new role.
 const ROLE_FOLDERS: [&str; 2] = ["files", "templates"];
@@ -81,12 +81,12 @@ const COLLECTION_FILES: [(&str, &str); 4] = [
         "galaxy.yml",
         "namespace: SPACE\nname: NAME\nversion: 1.0.0\nreadme: README.md\nauthors:\n  - your name <you@example.org>\ndescription: what the collection is for\n\
          license:\n  - MIT\ntags: []\n\n# Collections that this one needs, with ranges of versions.\ndependencies: {}\nrepository: https://example.org/repository\n\n\
-         # Patterns of files that do not belong into the archive.\nbuild_ignore: []\n",
+         # Patterns of files to exclude from the archive.\nbuild_ignore: []\n",
     ),
     ("meta/runtime.yml", "---\nrequires_ansible: \">=2.15.0\"\n"),
     (
         "plugins/README.md",
-        "# Plugins\n\nEach kind has a folder of its own: `modules`, `filter`, `lookup`, `module_utils` and others.\n",
+        "# Plugins\n\nEach plugin type has its own directory: `modules`, `filter`, `lookup`, `module_utils` and others.\n",
     ),
 ];
 /// The empty directories of a new collection.

@@ -18,7 +18,7 @@ pub(super) fn edit_in_editor(path: &Path, before: &[u8]) -> Result<Vec<u8>> {
     let runtime = tokio::runtime::Builder::new_current_thread()
         .enable_all()
         .build()
-        .map_err(|e| system_error("cannot start", &e))?;
+        .map_err(|e| system_error("cannot start the async runtime", &e))?;
     // Handle signals, so that one sent to the terminal's process group cannot kill this process
     // before it cleans up.
     runtime.block_on(async {
