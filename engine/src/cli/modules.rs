@@ -315,7 +315,7 @@ mod tests {
 
     #[test]
     fn defaults_are_shown_as_tasks_write_them() {
-        for (written, choices, entry) in [
+        for (written, choices, expected) in [
             ("Algorithm::Sha1", &["md5", "sha1"][..], "sha1"),
             ("vec![Type::Deb]", &["deb", "deb-src"], "deb"),
             ("vec![200]", &[], "200"),
@@ -330,7 +330,7 @@ mod tests {
             ("PathBuf::from(\"pacman\")", &[], "pacman"),
             ("true", &[], "true"),
         ] {
-            assert_eq!(format_default(written, choices), entry, "{written}");
+            assert_eq!(format_default(written, choices), expected, "{written}");
         }
         for module in MODULES {
             let page = BuiltinModule::Module(module).page(Format::Markdown);

@@ -106,8 +106,8 @@ impl ShowOptions {
         self.format == Format::Text
     }
 
-    /// Prints a plan. `verbose` adds diff context lines and packages installed as dependencies. `graph`
-    /// renders the task graph for HTML output.
+    /// Prints a plan. `verbose` adds diff context lines and packages installed as dependencies.
+    /// `graph` renders the task graph for HTML output.
     pub(super) fn print(
         &self,
         saved: &Saved,
@@ -177,8 +177,8 @@ impl Plan {
             return Ok(if self.detailed_exitcode { EXIT_PENDING } else { EXIT_DONE });
         }
         let (key, fingerprinter) = saved::new_fingerprinter()?;
-        // Fingerprints are expensive, so compute them only for plans that can be saved or that rules
-        // check. Only these list the commands that report no change.
+        // Fingerprints are expensive, so compute them only for plans that can be saved or that
+        // rules check. Only these list the commands that report no change.
         let fingerprinter =
             (self.out.is_some() || self.show.format == Format::Json || !self.rules.is_empty())
                 .then_some(fingerprinter);

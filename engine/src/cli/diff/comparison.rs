@@ -111,8 +111,8 @@ impl Revisions {
         self.repository.resolve("HEAD").ok()
     }
 
-    /// Evaluates and compares both revisions. `shows_warnings` is false if a plan has already printed
-    /// the warnings about the work tree.
+    /// Evaluates and compares both revisions. `shows_warnings` is false if a plan has already
+    /// printed the warnings about the work tree.
     ///
     /// # Errors
     /// Fails if the work tree cannot be evaluated. If the base cannot, everything counts as new.
@@ -125,7 +125,8 @@ impl Revisions {
         let temporary =
             tempfile::Builder::new().prefix("engine-diff-").tempdir().map_err(system_error)?;
         let scratch = temporary.path().canonicalize().map_err(system_error)?;
-        // Both revisions are evaluated at the same path, because variables such as `role_path` hold it.
+        // Both revisions are evaluated at the same path, because variables such as `role_path` hold
+        // it.
         let project = scratch.join("project");
         if let Some(snapshot) = snapshot {
             let path = scratch.join("snapshot.json");

@@ -19,7 +19,8 @@ const DEFAULT_IGNORE_PATTERNS: [&str; 2] = ["^.git$", "^.*/.git_keep$"];
 pub(super) struct Variables(HashMap<String, Binding>);
 
 impl Variables {
-    /// Combines the default variables `defaults` with those of the `-e` options, which override them.
+    /// Combines the default variables `defaults` with those of the `-e` options, which override
+    /// them.
     pub(super) fn new(defaults: &[(&str, Value)], extra: &[String]) -> Result<Variables> {
         let mut all: HashMap<String, Binding> = defaults
             .iter()

@@ -91,8 +91,8 @@ fn is_undo(run: &Run, ledgers: &[UserLedger]) -> bool {
     ledgers.iter().any(|ledger| ledger.summary.undos.contains(&run.id))
 }
 
-/// Formats the history of hosts as text, grouping hosts with the same runs. `lists_tasks` adds the tasks
-/// that each run last applied.
+/// Formats the history of hosts as text, grouping hosts with the same runs. `lists_tasks` adds the
+/// tasks that each run last applied.
 fn format_history(histories: &[(String, Vec<UserLedger>)], paint: Paint, lists_tasks: bool) -> String {
     let mut groups: IndexMap<String, Vec<&str>> = IndexMap::new();
     for (host, user_ledgers) in histories {
@@ -103,8 +103,8 @@ fn format_history(histories: &[(String, Vec<UserLedger>)], paint: Paint, lists_t
     })
 }
 
-/// Formats a host's runs, one line each. `lists_tasks` adds below each run the resources and tasks that it
-/// was the last to apply.
+/// Formats a host's runs, one line each. `lists_tasks` adds below each run the resources and tasks
+/// that it was the last to apply.
 fn format_host_runs(host: &str, user_ledgers: &[UserLedger], paint: Paint, lists_tasks: bool) -> String {
     let mut out = String::new();
     let rows = runs_on_host(host, user_ledgers);
