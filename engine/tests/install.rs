@@ -203,7 +203,7 @@ fn contradictions_are_explained() {
     for (requirements, output) in [
         (
             "collections:\n  - name: acme.tools\n    version: 9.9.9\n",
-            "there are 2.0.0-beta.1, 1.2.0, 1.1.0, 1.0.0",
+            "available versions: 2.0.0-beta.1, 1.2.0, 1.1.0, 1.0.0",
         ),
         ("collections: [acme.none]\n", "no galaxy server has the collection `acme.none`"),
         ("roles: [acme.none]\n", "no galaxy server has the role `acme.none`"),
@@ -294,7 +294,7 @@ fn mismatched_artifact_is_not_installed() {
         project.read("requirements.lock").replace(&honest.url, &changed.url),
     )
     .unwrap();
-    assert!(other.install_fails("--locked").contains("is not what was locked"));
+    assert!(other.install_fails("--locked").contains("does not match the lock file"));
 }
 
 /// Creates a Git repository with a role and two collections at two tags, and returns its URL.

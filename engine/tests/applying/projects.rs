@@ -100,7 +100,7 @@ fn released_ledgers_are_migrated() {
     site.clone("job-7", "git@example.org:team/shop.git", SITE);
     let output = site.engine(0, &["plan", "job-7/site.yaml"]);
     assert!(
-        output.contains("1 resource is no longer declared and stays: file ")
+        output.contains("1 resource is no longer declared but is kept: file ")
             && output.contains("/made/rights"),
         "{output}"
     );
@@ -179,7 +179,7 @@ fn applies_report_other_project_names_and_leftovers() {
     site.clone("job-1", "", shorter);
     let output = site.engine(0, &["apply", "--yes", "job-1/site.yaml"]);
     assert!(
-        output.contains("1 resource is no longer declared and stays: file ")
+        output.contains("1 resource is no longer declared but is kept: file ")
             && !output.contains("was known as"),
         "{output}"
     );

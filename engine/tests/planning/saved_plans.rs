@@ -252,7 +252,7 @@ fn changed_inputs_are_refused_before_any_change() {
     assert_snapshot!(site.engine(&["apply", "plan.json"]), @r"
     exit 5
     error: the plan `plan.json` is stale: it now has additional inputs
-    note: `group_vars/all.yaml` was not there
+    note: `group_vars/all.yaml` was not an input of the saved plan
     hint: plan again, and have it reviewed
     ");
     assert!(!site.path().join("out/a").exists());
@@ -292,7 +292,7 @@ fn command_line_values_are_not_stored() {
     ");
     assert_snapshot!(site.engine(&["apply", "plan.json", "-e", "secret=other"]), @r"
     exit 5
-    error: `-e` with secret is not what the plan was made with
+    error: the plan was made with a different `-e` for secret
     ");
     assert_snapshot!(site.engine(&["apply", "plan.json", "-e", "secret=tr0ub4dor", "-e", "x=1"]), @r"
     exit 1

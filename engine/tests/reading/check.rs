@@ -371,7 +371,7 @@ fn valid_but_unintended_constructs_are_reported() {
       --> site.yaml:9:9
        9 |         notify: reload
          |         ^^^^^^
-    hint: `notify` is a keyword of the task: indent it as `template`
+    hint: `notify` is a task keyword: indent it to the same level as `template`
 
     4 tasks in 1 file: 3 errors, 2 warnings
     "#);

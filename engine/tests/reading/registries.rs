@@ -106,7 +106,7 @@ fn consul_nodes() {
     assert_eq!(host(&found, "n1")["consul_services"]["web-app"]["port"], 80);
     let (_, words) = inventory("c.yml", "plugin: consul\n", &[("CONSUL_HTTP_ADDR", &url)]);
     assert!(
-        words.contains("Consul refuses /catalog/nodes: 403") && words.contains("Permission denied"),
+        words.contains("Consul rejected the request for /catalog/nodes: 403") && words.contains("Permission denied"),
         "{words}"
     );
 }
@@ -171,7 +171,7 @@ fn openstack_servers() {
     clouds("x");
     let (_, words) = inventory("openstack.yml", &text, &[]);
     assert!(
-        words.contains("OpenStack refuses /auth/tokens: 401")
+        words.contains("OpenStack rejected the request for /auth/tokens: 401")
             && words.contains("the cloud is `dev`"),
         "{words}"
     );

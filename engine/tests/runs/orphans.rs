@@ -84,7 +84,7 @@ fn a_changed_resource_stays_and_is_named() {
         assert!(
             output
                 .lines()
-                .any(|line| line.contains(name) && line.ends_with("it was changed since")),
+                .any(|line| line.contains(name) && line.ends_with("it was changed since the last apply")),
             "{task}\n{output}"
         );
     }
@@ -186,7 +186,7 @@ fn what_cannot_be_removed_is_named_once() {
     let tasks = "\n  - lineinfile: {path: @/theirs, regexp: ^old, line: new}\n  - replace: {path: @/theirs, regexp: ^new$, replace: \"new\\nmore\"}";
     let (project, output) = prune(tasks, "true", "\n  - lineinfile: {path: @/theirs, line: other}");
     assert!(
-        output.contains("it replaced a line that was there before")
+        output.contains("it replaced a line that already existed")
             && output.contains("prune cannot undo the module `replace`"),
         "{output}"
     );

@@ -68,10 +68,10 @@ fn undeclared_resources_are_removed_and_modified_ones_kept() {
         "/root/key",
         "/root/hosts",
         "removes line 2 \"ours\"",
-        "/conf/touched is no longer declared and stays: it was changed since",
-        "/conf is no longer declared and stays: it holds touched",
-        "/there is no longer declared and stays: it was there before",
-        "/shared is no longer declared and stays: the project other declares it too",
+        "/conf/touched is no longer declared but is kept: it was changed since",
+        "/conf is no longer declared but is kept: it contains touched",
+        "/there is no longer declared but is kept: it already existed before this project managed it",
+        "/shared is no longer declared but is kept: the project other declares it too",
         "2 to remove",
     ] {
         assert!(plan.contains(part), "no {part} in\n{plan}");
@@ -111,7 +111,7 @@ fn undeclared_resources_are_removed_and_modified_ones_kept() {
         "resources that can still be pruned are listed again:\n{plan}"
     );
     assert!(
-        !plan.contains("there before"),
+        !plan.contains("already existed"),
         "resources that can never be pruned are not listed again:\n{plan}"
     );
     std::fs::remove_file(site.path("root/conf/touched")).unwrap();

@@ -120,7 +120,7 @@ fn what_stays_is_listed_before_and_after() {
     project.write("a/conf", "edited");
     project.write("b/data/upload", "theirs");
     let output = project.run(2, UNDO);
-    for text in ["a/conf: it was changed since", "it holds upload", "`Migrate`", "`Register`"] {
+    for text in ["a/conf: it was changed since", "it contains upload", "`Migrate`", "`Register`"] {
         assert_eq!(output.matches(text).count(), 2, "{text}: {output}");
     }
     assert!(output.contains("The undo is partial"), "{output}");
@@ -206,7 +206,7 @@ fn a_public_key_stays_with_its_private_key_and_temporary_files_stay_gone() {
     project.run(0, APPLY);
     let output = project.run(2, UNDO);
     assert!(
-        output.contains("a private key that stays") && !output.contains("leftover"),
+        output.contains("a private key that is not reverted") && !output.contains("leftover"),
         "{output}"
     );
     assert_eq!(project.lines("a/key.pub"), ["new"]);

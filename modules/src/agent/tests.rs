@@ -351,7 +351,7 @@ fn task_that_fails_live_may_succeed_after_planned_changes() {
     engine.ask_aside("break", &[]);
     let status = engine.done().status;
     assert!(
-        matches!(&status, Status::Unknown(why) if why.contains("install") && why.contains("comes first")),
+        matches!(&status, Status::Unknown(why) if why.contains("install") && why.contains("is still pending")),
         "{status:?}"
     );
     engine.stop();
@@ -388,7 +388,7 @@ fn package_file_lists_are_delivered_during_a_task() {
     engine.ask("sh", &[("line", "sleep 60")], true, 1);
     engine.tell(&ToAgent::FindPackageFiles(vec!["no-such-package".into()]));
     assert!(matches!(engine.hear(), FromAgent::PackageFiles(found) if found.is_empty()));
-    assert!(engine.failure().contains("was ended after 1 s"));
+    assert!(engine.failure().contains("was terminated after 1 s"));
     engine.stop();
 }
 
@@ -430,7 +430,7 @@ fn plan_continues_in_another_agent() {
 fn kills_programs_on_timeout_and_continues() {
     let mut engine = Engine::start();
     engine.ask("sh", &[("line", "sleep 60")], true, 1);
-    assert!(engine.failure().contains("was ended after 1 s"));
+    assert!(engine.failure().contains("was terminated after 1 s"));
     engine.ask("echo", &[], true, 1);
     engine.done();
     engine.stop();

@@ -416,7 +416,7 @@ fn execute_request(
                 .and_then(|plan| plan.possible_creator_of(HostObject::Other).map(str::to_owned));
             response.status = match before {
                 Some(what) => {
-                    Status::Unknown(format!("{what} comes first; the task currently fails with: {}", failure.message))
+                    Status::Unknown(format!("{what} is still pending; the task currently fails with: {}", failure.message))
                 }
                 None => Status::Failed(*failure),
             };

@@ -48,7 +48,7 @@ fn unsafe_links_are_reported_or_refused() {
         json!({"path": "/scratch/d/l", "line": "two"}),
     );
     let warnings = home.host.take_warnings();
-    assert!(warnings[0].contains("which is not theirs"), "{warnings:?}");
+    assert!(warnings[0].contains("which that user does not own"), "{warnings:?}");
     let keys = json!({"user": "root", "path": "/scratch/d/l", "manage_dir": false, "key": "ssh-ed25519 AAAA x"});
     assert!(
         home.failure(&system::accounts::authorized_key::MODULE, keys)
@@ -102,7 +102,7 @@ fn link_targets_are_not_given_to_the_link_owner() {
     ] {
         let message = home.failure(module, args.clone());
         assert!(
-            message.starts_with("will not follow") && message.contains("is a link of"),
+            message.starts_with("will not follow") && message.contains("the link is owned by"),
             "{args}: {message}"
         );
     }

@@ -137,7 +137,7 @@ fn vagrant_up_gives_the_cluster() {
     workstation.sh("cd vagrant && vagrant halt loom-2");
     let (words, code) = workstation.try_sh("engine plan -i vagrant/ playbooks/loom/site.yaml");
     assert!(
-        code == 1 && words.contains("machine `loom-2` (stopped) does not run"),
+        code == 1 && words.contains("machine `loom-2` (stopped) is not running"),
         "{code}: {words}"
     );
 }

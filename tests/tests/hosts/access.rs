@@ -74,7 +74,7 @@ fn nobody_is_locked_out() {
     assert!(output.contains("no changes") || !output.contains("left open"), "{output}");
     let output = apply(3, "rule");
     assert!(
-        output.contains("and they were rolled back") && output.contains("as before: firewall rule"),
+        output.contains("and they were rolled back") && output.contains("restored: firewall rule"),
         "{output}"
     );
     sh("ufw disable");
@@ -92,7 +92,7 @@ fn nobody_is_locked_out() {
         let output = apply(3, change);
         assert!(
             output.contains("and they were rolled back")
-                && output.contains(&format!("as before: {kept}")),
+                && output.contains(&format!("restored: {kept}")),
             "{change}: {output}"
         );
     }
@@ -109,6 +109,6 @@ fn nobody_is_locked_out() {
     sh("rm /etc/ssh/sshd_config.d/port.conf; systemctl restart ssh");
 
     let output = apply(3, "cut");
-    assert!(output.contains("as before: chain"), "{output}");
+    assert!(output.contains("restored: chain"), "{output}");
     assert!(sh("iptables -S INPUT").contains("-P INPUT ACCEPT"));
 }

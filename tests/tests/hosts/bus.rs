@@ -371,7 +371,7 @@ fn an_enrolled_host_behaves_like_one_with_ssh() {
     reject("23", "").expect(0);
     for keywords in ["", "      revert_after: 3s\n"] {
         let shut = reject(port, keywords).expect(3);
-        assert!(combined_output(&shut).contains("as before: rule"), "{}", combined_output(&shut));
+        assert!(combined_output(&shut).contains("restored: rule"), "{}", combined_output(&shut));
         let rules = hosts.sh(0, "iptables -S OUTPUT");
         assert!(rules.contains("--dport 23 ") && !rules.contains(port), "{rules}");
     }

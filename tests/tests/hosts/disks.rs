@@ -21,7 +21,7 @@ fn devices_with_data_are_used_only_with_force() {
     bench.sh("truncate -s 64M /var/a.img /var/b.img; mkfs.ext4 -q /var/a.img; losetup /dev/loop7 /var/a.img; ln -s loop7 /dev/second");
     let group =
         |more: &str| format!("- community.general.lvg: {{vg: data, pvs: [/dev/second]{more}}}\n");
-    assert_refused(&bench, &group(""), "/dev/loop7 is not empty: it holds ext4");
+    assert_refused(&bench, &group(""), "/dev/loop7 is not empty: it contains ext4");
     assert_refused(
         &bench,
         "- filesystem: {dev: /dev/second, fstype: xfs}\n",

@@ -49,7 +49,7 @@ fn changes_that_block_ssh_are_rolled_back() {
     let shut = apply("port=22").expect(3);
     assert!(
         shut.err.contains("accepted no new connection within 8 s")
-            && shut.err.contains("as before: rule"),
+            && shut.err.contains("restored: rule"),
         "{}",
         shut.err
     );
@@ -58,7 +58,7 @@ fn changes_that_block_ssh_are_rolled_back() {
     let shut = apply("door=2222").expect(3);
     assert!(
         shut.err.contains("Open it")
-            && shut.err.contains("as before: file /etc/ssh/sshd_config.d/door.conf"),
+            && shut.err.contains("restored: file /etc/ssh/sshd_config.d/door.conf"),
         "{}",
         shut.err
     );

@@ -58,11 +58,11 @@ fn an_account_is_pruned_with_what_was_created_for_it() {
     assert_eq!(left, "dora\n/home/bob:\nnotes\n\n/var/spool/cron/crontabs:\n", "{}", run.err);
     let output = site.engine(0, PRUNE, " []");
     assert!(
-        output.contains("user dora is no longer declared and stays: it was changed since"),
+        output.contains("user dora is no longer declared but is kept: it was changed since"),
         "{output}"
     );
     assert!(
-        output.contains("directory /home/bob is no longer declared and stays: it holds notes"),
+        output.contains("directory /home/bob is no longer declared but is kept: it contains notes"),
         "{output}"
     );
 }

@@ -157,7 +157,7 @@ fn a_real_lockout_is_rolled_back_when_the_controller_is_ended() {
     terminated.signal(Signal::TERM);
     assert_eq!(terminated.process.wait().unwrap().code(), Some(130));
     assert!(
-        terminated.log().contains("as before: file /root/.ssh/authorized_keys"),
+        terminated.log().contains("restored: file /root/.ssh/authorized_keys"),
         "{}",
         terminated.log()
     );

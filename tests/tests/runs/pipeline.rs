@@ -273,7 +273,7 @@ fn seventeen_days_of_a_small_team() {
         &reverted,
         &[
             "no changes.",
-            "3 resources on 3 hosts are no longer declared and stay: file /srv/job",
+            "3 resources on 3 hosts are no longer declared but are kept: file /srv/job",
             "`engine plan --prune`",
         ],
     );

@@ -209,8 +209,8 @@ mod tests {
                 None,
                 "may run: its condition depends on written.changed",
             ),
-            unknown("Edit", None, "/etc/x may be made by the package nginx or one that it needs"),
-            unknown("Change", None, "/srv may be made by `curl `x``"),
+            unknown("Edit", None, "/etc/x may be created by the package nginx or one that it needs"),
+            unknown("Change", None, "/srv may be created by `curl `x``"),
             unknown("Send", None, "the answer to POST http://example.org"),
         ];
         let play =

@@ -365,10 +365,11 @@ fn common_directory(plan: &Plan) -> &str {
 /// Splits the reason why a result is unknown into its subject (such as a path; possibly empty) and
 /// the general cause that other rows may share.
 pub(crate) fn split_reason(reason: &str) -> (&str, &str) {
-    if let Some(at) = reason.find(" may be made by ") {
+    // Plans that released versions saved say "may be made by" and "comes first".
+    if let Some(at) = reason.find(" may be created by ").or_else(|| reason.find(" may be made by ")) {
         return (&reason[..at], &reason[at + 1..]);
     }
-    let first = reason.strip_suffix(')').filter(|reason| reason.ends_with(" comes first"));
+    let first = reason.strip_suffix(')').filter(|reason| reason.ends_with(" is still pending") || reason.ends_with(" comes first"));
     first.and_then(|reason| reason.rsplit_once(" (")).unwrap_or(("", reason))
 }
 

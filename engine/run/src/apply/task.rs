@@ -403,7 +403,7 @@ impl TaskContext<'_> {
         if let Some(changed_when) = &self.task.changed_when {
             return matches!(changed_when.data(), language::yaml::Data::Bool(false));
         }
-        modules::registry::only_reads(name) || controller_actions::has(name, Trait::OnlyLooks)
+        modules::registry::only_reads(name) || controller_actions::has(name, Trait::ReadOnly)
     }
 
     /// Evaluates `when` and, if it is true, runs the task with its retries. If the condition is

@@ -173,6 +173,8 @@ fn shared_reasons_are_split_from_their_subject() {
             "the unit x.service (the package x comes first)",
             ("the unit x.service", "the package x comes first"),
         ),
+        ("/etc/x may be created by `x`", ("/etc/x", "may be created by `x`")),
+        ("the group x (`x` is still pending)", ("the group x", "`x` is still pending")),
         ("depends on r.stdout", ("", "depends on r.stdout")),
     ] {
         assert_eq!(split_reason(reason), expected);

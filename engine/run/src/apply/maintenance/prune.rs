@@ -386,8 +386,8 @@ impl HostPrune<'_> {
     fn warn_about_kept_resources(&self) {
         for (reason, labels) in &self.kept {
             let warning = match self.list_labels(labels) {
-                (labels, 1) => format!("{labels} is no longer declared and stays: {reason}"),
-                (labels, _) => format!("{labels} are no longer declared and stay: {reason}"),
+                (labels, 1) => format!("{labels} is no longer declared but is kept: {reason}"),
+                (labels, _) => format!("{labels} are no longer declared but are kept: {reason}"),
             };
             self.warnings.add(self.host, warning);
         }

@@ -87,7 +87,7 @@ impl Run {
         prune.remove_all(&ledgers).await;
         for (reason, labels) in &prune.kept {
             let (labels, count) = prune.list_labels(labels);
-            let verb = if count == 1 { "stays" } else { "stay" };
+            let verb = if count == 1 { "is kept" } else { "are kept" };
             destroy.remains.add(host, format!("{labels} {verb}: {reason}"));
         }
         ledgers
