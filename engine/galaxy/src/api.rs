@@ -364,9 +364,7 @@ impl Api {
                         .filter_map(|message| message["message"].as_str())
                         .chain(json["error"]["description"].as_str());
                     return Err(Box::new(
-                        server_messages
-                            .take(20)
-                            .fold(error, |error, message| error.note(message)),
+                        server_messages.take(20).fold(error, |error, message| error.note(message)),
                     ));
                 }
                 _ if timeout.is_some_and(|timeout| started.elapsed() > timeout) => {

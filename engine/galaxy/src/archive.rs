@@ -181,16 +181,18 @@ impl Tree {
                         0o644
                     }))?;
                 }
-                Member::HardLink(link_target) => copies.push((relative_path.to_owned(), link_target)),
+                Member::HardLink(link_target) => {
+                    copies.push((relative_path.to_owned(), link_target))
+                }
                 Member::Link(_) => {}
             }
             Ok(())
         })
         .map_err(|error| error.to_string())?;
         for (path, link_target) in copies {
-            let from = link_target
-                .strip_prefix(&self.root)
-                .ok_or_else(|| format!("`{path}` is a link to a file outside the role or collection"))?;
+            let from = link_target.strip_prefix(&self.root).ok_or_else(|| {
+                format!("`{path}` is a link to a file outside the role or collection")
+            })?;
             let target = folder.join(&path);
             let copy = || {
                 std::fs::create_dir_all(target.parent().unwrap_or(folder))
@@ -201,7 +203,9 @@ impl Tree {
         for (path, entry) in &self.entries {
             let Entry::Link(target) = entry else { continue };
             if !link_stays_inside_root(path, target) {
-                return Err(format!("the link `{path}` points outside the installation directory, to `{target}`"));
+                return Err(format!(
+                    "the link `{path}` points outside the installation directory, to `{target}`"
+                ));
             }
             let link = folder.join(path);
             let link_result = std::fs::create_dir_all(link.parent().unwrap_or(folder))
@@ -267,8 +271,10 @@ fn entry_error(path: &str, why: &str) -> io::Error {
 /// Calls `visit` for every file and link in an archive, with its normalised path. Fails on paths
 /// that escape the archive, on devices, and if a size limit is exceeded.
 fn walk(bytes: &[u8], visit: &mut dyn FnMut(&str, Member<'_>) -> io::Result<()>) -> io::Result<()> {
-    let mut archive =
-        tar::Archive::new(SizeLimitedReader { inner: decompressing_reader(bytes)?, remaining_bytes: UNPACKED });
+    let mut archive = tar::Archive::new(SizeLimitedReader {
+        inner: decompressing_reader(bytes)?,
+        remaining_bytes: UNPACKED,
+    });
     let mut links: HashSet<String> = HashSet::new();
     for (number, member) in archive.entries()?.enumerate() {
         let mut member = member.map_err(|error| match number {
@@ -401,7 +407,8 @@ impl<R: Read> Read for SizeLimitedReader<R> {
         let length = self.inner.read(buffer)?;
         let limit_error =
             || io::Error::other(format!("it unpacks to more than {} GiB", UNPACKED >> 30));
-        self.remaining_bytes = self.remaining_bytes.checked_sub(length as u64).ok_or_else(limit_error)?;
+        self.remaining_bytes =
+            self.remaining_bytes.checked_sub(length as u64).ok_or_else(limit_error)?;
         Ok(length)
     }
 }

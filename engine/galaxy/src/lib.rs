@@ -238,7 +238,12 @@ impl Installer<'_> {
 
     /// Downloads a collection's archive unless it is cached, and verifies it against the digests
     /// from the server and the lock file.
-    fn fetch_verified_archive(&self, package: &Package, release: &Release, api: &Api) -> Result<Package> {
+    fn fetch_verified_archive(
+        &self,
+        package: &Package,
+        release: &Release,
+        api: &Api,
+    ) -> Result<Package> {
         let digest = format!("sha256:{}", release.sha256);
         let checksum_error = |checksum_source: &str| {
             let error = Diagnostic::input(format!(

@@ -64,7 +64,9 @@ struct Info {
 
 /// Deserialises a string or number as a string, because unquoted versions may parse as numbers.
 /// Anything else becomes `None`.
-fn deserialize_string_or_number<'de, D: serde::Deserializer<'de>>(deserializer: D) -> Result<Option<String>, D::Error> {
+fn deserialize_string_or_number<'de, D: serde::Deserializer<'de>>(
+    deserializer: D,
+) -> Result<Option<String>, D::Error> {
     Ok(match Option::<serde_yaml::Value>::deserialize(deserializer)? {
         Some(serde_yaml::Value::String(text)) => Some(text),
         Some(serde_yaml::Value::Number(number)) => Some(number.to_string()),

@@ -200,7 +200,8 @@ fn parse(
             other => {
                 let name = other.unwrap_or_default();
                 let error =
-                    Diagnostic::input(format!("unknown key `{name}` in the requirements file")).at(key.place());
+                    Diagnostic::input(format!("unknown key `{name}` in the requirements file"))
+                        .at(key.place());
                 return Err(Box::new(
                     error
                         .nearest(name, ["roles", "collections"])
@@ -327,9 +328,10 @@ impl File<'_> {
         for (key, _) in entry.as_map().unwrap_or_default() {
             let name = key.as_str().unwrap_or_default();
             if !keys.contains(&name) {
-                let warning =
-                    Diagnostic::input(format!("unknown key `{name}` in the requirement for {entry_kind}"))
-                        .at(key.place());
+                let warning = Diagnostic::input(format!(
+                    "unknown key `{name}` in the requirement for {entry_kind}"
+                ))
+                .at(key.place());
                 let warning = warning
                     .nearest(name, keys.iter().copied())
                     .note(format!("the valid keys are {}", keys.join(", ")));
@@ -473,9 +475,9 @@ impl File<'_> {
                     let error =
                         Diagnostic::input(format!("`{fqcn}` is not a valid name for a collection"))
                             .at(entry.place());
-                    return Err(Box::new(
-                        error.hint("use the form `namespace.name`, with only letters, digits and `_`"),
-                    ));
+                    return Err(Box::new(error.hint(
+                        "use the form `namespace.name`, with only letters, digits and `_`",
+                    )));
                 }
                 collection_name = Some(fqcn.to_owned());
                 version = range.or(version);

@@ -282,7 +282,8 @@ impl Installer<'_> {
                 }
             }
             let fetched = parallel_map(&new_requirements, |requirement| {
-                self.resolve_role(requirement).map_err(|error| add_requirement_context(*error, requirement))
+                self.resolve_role(requirement)
+                    .map_err(|error| add_requirement_context(*error, requirement))
             });
             current_level = Vec::new();
             for found in fetched {

@@ -407,7 +407,11 @@ impl Server {
     pub(super) fn http_error(&self, url: &str, response: &Response) -> Diagnostic {
         let error = self.server_error(
             url,
-            &format!("it responded with {} {}", response.status.unwrap_or_default(), response.reason),
+            &format!(
+                "it responded with {} {}",
+                response.status.unwrap_or_default(),
+                response.reason
+            ),
         );
         // Galaxy returns the details in an `errors` list.
         let json: Json = serde_json::from_slice(&response.body).unwrap_or_default();
@@ -466,7 +470,8 @@ pub fn read_anywhere(location: &str, server: &Server) -> Result<Vec<u8>> {
         let path = Path::new(path);
         return std::fs::read(path).map_err(|error| language::files::unreadable(path, &error));
     }
-    let response = server.ask(Request { limit: MAX_RESPONSE_BYTES, ..server.request(location)? })?;
+    let response =
+        server.ask(Request { limit: MAX_RESPONSE_BYTES, ..server.request(location)? })?;
     if response.status == Some(200) {
         Ok(response.body.into_vec())
     } else {

@@ -178,8 +178,10 @@ impl<'a> Solver<'a> {
             }
         }
         if tried.is_empty() {
-            let available =
-                self.available_versions(&name)?.map(|(_, versions)| versions.to_vec()).unwrap_or_default();
+            let available = self
+                .available_versions(&name)?
+                .map(|(_, versions)| versions.to_vec())
+                .unwrap_or_default();
             let error = self.conflict_error(&name, constraints, &available);
             lock(&self.conflict).get_or_insert(error);
         }
@@ -291,13 +293,14 @@ impl<'a> Solver<'a> {
                 .preferred(name)
                 .and_then(|preferred| version::parse(preferred.version.as_deref()?));
             return Ok(preferred
-                .filter(|preferred| {
-                    ranges.iter().all(|range| range.allows(preferred, true))
-                })
+                .filter(|preferred| ranges.iter().all(|range| range.allows(preferred, true)))
                 .into_iter()
                 .collect());
         }
-        let list = self.available_versions(name)?.map(|(_, versions)| versions.to_vec()).unwrap_or_default();
+        let list = self
+            .available_versions(name)?
+            .map(|(_, versions)| versions.to_vec())
+            .unwrap_or_default();
         Ok(list.into_iter().filter(satisfies_all).collect())
     }
 

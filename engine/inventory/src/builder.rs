@@ -136,14 +136,21 @@ impl InventoryBuilder {
     }
 
     /// Adds the hosts in a range such as `web[1:3]`, with their port, and returns their names.
-    pub(super) fn add_host_range(&mut self, host_pattern: &str, group: &str, place: &Place) -> Vec<String> {
+    pub(super) fn add_host_range(
+        &mut self,
+        host_pattern: &str,
+        group: &str,
+        place: &Place,
+    ) -> Vec<String> {
         let (names, port) = match host_names::expand(host_pattern) {
             Ok(expanded) => expanded,
             Err(reason) => {
-                let error =
-                    Diagnostic::input(format!("`{}` is not a valid host name", host_pattern.escape_debug()))
-                        .at(place)
-                        .label(reason);
+                let error = Diagnostic::input(format!(
+                    "`{}` is not a valid host name",
+                    host_pattern.escape_debug()
+                ))
+                .at(place)
+                .label(reason);
                 self.errors.push(error);
                 return Vec::new();
             }
@@ -177,7 +184,12 @@ impl InventoryBuilder {
         self.reject_ssh_option(name, &var);
         if name != "ansible_group_priority" {
             let merge = self.reading.merge;
-            set_variable(Arc::make_mut(&mut self.ensure_group(group).vars), name, var.clone(), merge);
+            set_variable(
+                Arc::make_mut(&mut self.ensure_group(group).vars),
+                name,
+                var.clone(),
+                merge,
+            );
             self.record_definition(|builder| Owner::Group(builder.group_name(group)), name, &var);
             return;
         }
@@ -297,7 +309,10 @@ impl InventoryBuilder {
         }
         for name in super::LOCAL_NAMES.into_iter().filter(|name| !hosts.contains_key(*name)) {
             unreadable.hosts.extend(
-                folders.read_host_vars(name, &mut Vec::new()).err().map(|error| (name.to_owned(), *error)),
+                folders
+                    .read_host_vars(name, &mut Vec::new())
+                    .err()
+                    .map(|error| (name.to_owned(), *error)),
             );
         }
         self.inventory.folders.push(folders);

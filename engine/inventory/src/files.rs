@@ -36,12 +36,20 @@ impl VarsDirs {
     }
 
     /// Reads a group's variables, appending any warnings to `warnings`.
-    pub(super) fn read_group_vars(&self, name: &str, warnings: &mut Vec<Diagnostic>) -> Result<Vars> {
+    pub(super) fn read_group_vars(
+        &self,
+        name: &str,
+        warnings: &mut Vec<Diagnostic>,
+    ) -> Result<Vars> {
         self.groups.get(name).map_or(Ok(Vars::default()), |paths| self.read_paths(paths, warnings))
     }
 
     /// Reads a host's variables, appending any warnings to `warnings`.
-    pub(super) fn read_host_vars(&self, name: &str, warnings: &mut Vec<Diagnostic>) -> Result<Vars> {
+    pub(super) fn read_host_vars(
+        &self,
+        name: &str,
+        warnings: &mut Vec<Diagnostic>,
+    ) -> Result<Vars> {
         self.hosts.get(name).map_or(Ok(Vars::default()), |paths| self.read_paths(paths, warnings))
     }
 
@@ -96,7 +104,8 @@ impl VarsDirs {
         paths: &[PathBuf],
         warnings: &mut Vec<Diagnostic>,
     ) -> Result<Vec<PathBuf>> {
-        let (mut plain, mut top_level_sops_files, mut nested_sops_files) = (Vec::new(), Vec::new(), Vec::new());
+        let (mut plain, mut top_level_sops_files, mut nested_sops_files) =
+            (Vec::new(), Vec::new(), Vec::new());
         for path in paths {
             visit_files(path, &mut |file| {
                 let is_inside = file != path.as_path();
@@ -104,7 +113,8 @@ impl VarsDirs {
                 if self.sops.stem(&name).is_none() {
                     plain.push(file.to_owned());
                 } else if self.sops.includes(file, is_inside, warnings)? {
-                    let list = if is_inside { &mut nested_sops_files } else { &mut top_level_sops_files };
+                    let list =
+                        if is_inside { &mut nested_sops_files } else { &mut top_level_sops_files };
                     list.push(file.to_owned());
                 }
                 Ok(())

@@ -408,7 +408,9 @@ impl Inventory {
             None if LOCAL_NAMES.contains(&host) => {
                 add(LayerKind::Inline, None, Some(&Arc::new(implicit_localhost_vars())));
                 // Errors were recorded when the inventory was read.
-                for vars in self.folders.iter().filter_map(|f| f.read_host_vars(host, &mut Vec::new()).ok()) {
+                for vars in
+                    self.folders.iter().filter_map(|f| f.read_host_vars(host, &mut Vec::new()).ok())
+                {
                     add(LayerKind::BesideInventory, None, Some(&Arc::new(vars)));
                 }
             }
@@ -421,7 +423,8 @@ impl Inventory {
     pub fn add_host(&mut self, name: &str, groups: &[String], vars: Vars) -> bool {
         let mut changed = !self.hosts.contains_key(name);
         if changed {
-            let files = self.read_vars_of_added(|folders, warnings| folders.read_host_vars(name, warnings));
+            let files =
+                self.read_vars_of_added(|folders, warnings| folders.read_host_vars(name, warnings));
             let files = files
                 .map_err(|error| self.unreadable.hosts.insert(name.to_owned(), *error))
                 .unwrap_or_default();
@@ -471,7 +474,8 @@ impl Inventory {
 
     fn ensure_group(&mut self, name: &str) {
         if !self.groups.contains_key(name) {
-            let files = self.read_vars_of_added(|folders, warnings| folders.read_group_vars(name, warnings));
+            let files = self
+                .read_vars_of_added(|folders, warnings| folders.read_group_vars(name, warnings));
             let files = files
                 .map_err(|error| self.unreadable.groups.insert(name.to_owned(), *error))
                 .unwrap_or_default();

@@ -107,7 +107,8 @@ fn value_to_node(value: &Value, place: &Place) -> Option<Node> {
         }
         Value::Map(pairs) => {
             // Keys are strings and are never rendered.
-            let pair = |(k, v): (&Value, &Value)| Some((key_to_node(k, place)?, value_to_node(v, place)?));
+            let pair =
+                |(k, v): (&Value, &Value)| Some((key_to_node(k, place)?, value_to_node(v, place)?));
             Data::Map(pairs.iter().map(pair).collect::<Option<_>>()?)
         }
         Value::Unknown(_) | Value::Secret(_) => return None,

@@ -427,7 +427,12 @@ fn errors_show_their_location() {
             "variables are set for the group `wbe`, which is not declared",
             "x:2:1",
         ),
-        ("x", "[p:children]\nweb\n", "`children` lists the group `web`, which is not declared", "x:2:1"),
+        (
+            "x",
+            "[p:children]\nweb\n",
+            "`children` lists the group `web`, which is not declared",
+            "x:2:1",
+        ),
         ("x", "[p:childrn]\nweb\n", "did you mean `children`?", "x:1:1"),
         ("x", "[a:children]\nb\n[b:children]\na\n", "would contain itself", "x:4:1"),
         ("x", "y[3:1]\n", "ends before it begins", "x:1:1"),

@@ -38,7 +38,11 @@ pub fn module(python: impl AsRef<OsStr>, name: &str) -> Command {
 fn without_empty_entries(path: &OsStr) -> Option<OsString> {
     let folders: Vec<_> = std::env::split_paths(path).collect();
     let non_empty = folders.iter().filter(|folder| !folder.as_os_str().is_empty());
-    if non_empty.clone().count() == folders.len() { None } else { std::env::join_paths(non_empty).ok() }
+    if non_empty.clone().count() == folders.len() {
+        None
+    } else {
+        std::env::join_paths(non_empty).ok()
+    }
 }
 
 #[cfg(test)]

@@ -70,7 +70,9 @@ pub(crate) fn image(
                 .header("content-range")
                 .and_then(|range| total_bytes(&range, received))
                 .filter(|_| length > 0)
-                .ok_or_else(|| download_error(url, "the server sent a range that was not requested"))?,
+                .ok_or_else(|| {
+                    download_error(url, "the server sent a range that was not requested")
+                })?,
             _ => return Err(unexpected_status_error(url, &response)),
         };
         if received == 0 {

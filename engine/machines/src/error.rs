@@ -12,7 +12,9 @@ pub(crate) fn system_error(summary: impl Into<String>) -> Diagnostic {
 /// Returns a `map_err` function that reports "cannot `verb` `path`".
 pub(crate) fn cannot(verb: &str, path: &Path) -> impl FnOnce(std::io::Error) -> Box<Diagnostic> {
     move |error| {
-        Box::new(system_error(format!("cannot {verb} `{}`", path.display())).note(error.to_string()))
+        Box::new(
+            system_error(format!("cannot {verb} `{}`", path.display())).note(error.to_string()),
+        )
     }
 }
 

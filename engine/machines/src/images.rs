@@ -84,7 +84,8 @@ impl Cache {
     pub(crate) fn of_user() -> Result<Cache> {
         let base = language::files::user_cache_dir().ok_or_else(|| {
             Box::new(
-                system_error("there is no directory for images").hint("set `HOME` or `XDG_CACHE_HOME`"),
+                system_error("there is no directory for images")
+                    .hint("set `HOME` or `XDG_CACHE_HOME`"),
             )
         })?;
         Ok(Cache { directory: base.join("images") })

@@ -41,12 +41,14 @@ pub(crate) fn check_disk(directory: &Path, needed_bytes: u64) -> Result<()> {
     if available >= needed_bytes {
         return Ok(());
     }
-    let error = system_error(format!("there is not enough disk space in `{}`", directory.display()))
-        .note(format!(
-            "{} is needed, and {} is available",
-            format_size(needed_bytes),
-            format_size(available)
-        ));
+    let error =
+        system_error(format!("there is not enough disk space in `{}`", directory.display())).note(
+            format!(
+                "{} is needed, and {} is available",
+                format_size(needed_bytes),
+                format_size(available)
+            ),
+        );
     Err(Box::new(
         error
             .hint("free some space, or set `XDG_STATE_HOME` and `XDG_CACHE_HOME` to a larger disk"),

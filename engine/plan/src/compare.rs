@@ -52,7 +52,11 @@ type SavedRow<'p> = (&'p PlannedTask, &'p Row);
 
 /// Returns a host's results by task. Several tasks may share a key, for example the handlers of a
 /// role that is used twice.
-fn rows_by_task<'p>(plan: &'p Plan, host: &str, by_path: bool) -> IndexMap<Key<'p>, Vec<SavedRow<'p>>> {
+fn rows_by_task<'p>(
+    plan: &'p Plan,
+    host: &str,
+    by_path: bool,
+) -> IndexMap<Key<'p>, Vec<SavedRow<'p>>> {
     let mut rows: IndexMap<Key<'p>, Vec<SavedRow<'p>>> = IndexMap::new();
     for play in &plan.plays {
         for task in &play.tasks {
@@ -344,10 +348,18 @@ fn differences(
         |change: &PlannedChange| may_add_dependencies && is_package_install_or_update(change);
     for change in planned {
         match find_matching_change(change, &unmatched).and_then(|index| unmatched.remove(index)) {
-            Some(found_change) if found_change.action != change.action && !has_unknown_before_state(change) => {
-                differences.push((resource_label(change), describe_change(change), describe_change(found_change)))
+            Some(found_change)
+                if found_change.action != change.action && !has_unknown_before_state(change) =>
+            {
+                differences.push((
+                    resource_label(change),
+                    describe_change(change),
+                    describe_change(found_change),
+                ))
             }
-            Some(found_change) => differences.extend(field_differences(change, found_change, rules)),
+            Some(found_change) => {
+                differences.extend(field_differences(change, found_change, rules))
+            }
             // Something earlier may already have made this change.
             None if rules.requires_all_changes
                 && !has_unknown_before_state(change)
@@ -392,8 +404,9 @@ fn find_matching_change(
     planned: &PlannedChange,
     found: &VecDeque<&PlannedChange>,
 ) -> Option<usize> {
-    let is_same_resource =
-        |candidate: &PlannedChange| (&planned.kind, &planned.name) == (&candidate.kind, &candidate.name);
+    let is_same_resource = |candidate: &PlannedChange| {
+        (&planned.kind, &planned.name) == (&candidate.kind, &candidate.name)
+    };
     if !has_unknown_before_state(planned) || planned.fields.is_empty() {
         return found.iter().position(|candidate| is_same_resource(candidate));
     }
@@ -406,7 +419,10 @@ fn find_matching_change(
     };
     let is_matching_removal = |candidate: &PlannedChange| {
         let both_delete = planned.action == Action::Delete && candidate.action == Action::Delete;
-        both_delete && is_path(&planned.kind) && is_path(&candidate.kind) && planned.name == candidate.name
+        both_delete
+            && is_path(&planned.kind)
+            && is_path(&candidate.kind)
+            && planned.name == candidate.name
     };
     found.iter().position(|candidate| {
         is_same_resource(candidate) && shares_field(candidate) || is_matching_removal(candidate)

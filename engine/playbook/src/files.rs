@@ -180,7 +180,11 @@ impl Files {
 
     /// Every file read, with its SHA-256.
     pub(super) fn digests(&self) -> Vec<(PathBuf, String)> {
-        self.state().documents.iter().map(|(path, (digest, _))| (path.clone(), digest.clone())).collect()
+        self.state()
+            .documents
+            .iter()
+            .map(|(path, (digest, _))| (path.clone(), digest.clone()))
+            .collect()
     }
 
     /// Returns the cached role for this directory, if any.

@@ -224,7 +224,9 @@ fn describe_type_mismatch(value_type: ValueType, node: &Node) -> Option<&'static
         (_, Data::Null)
         | (ValueType::Any, _)
         | (ValueType::Flag | ValueType::Number, Data::Vault(_)) => true,
-        (ValueType::Text | ValueType::TextOrList, Data::List(_)) => value_type == ValueType::TextOrList,
+        (ValueType::Text | ValueType::TextOrList, Data::List(_)) => {
+            value_type == ValueType::TextOrList
+        }
         (ValueType::Text | ValueType::TextOrList, data) => !matches!(data, Data::Map(_)),
         (ValueType::TextOrDict, data) => !matches!(data, Data::List(_)),
         (ValueType::Flag, Data::Str(s)) => is_template(s) || is_boolean_literal(s),

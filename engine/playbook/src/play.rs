@@ -57,7 +57,9 @@ impl Reader<'_> {
             }
             self.check_keywords(node, Owner::Import);
             if file.is_null() {
-                self.error(Diagnostic::input("`import_playbook` needs a file name").at(file.place()));
+                self.error(
+                    Diagnostic::input("`import_playbook` needs a file name").at(file.place()),
+                );
             }
             let keywords = Arc::new(self.keywords(node));
             return Some(PlayItem::Import(PlaybookImport {

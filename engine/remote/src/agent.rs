@@ -492,7 +492,12 @@ impl Agent {
     /// saves a round trip.
     pub(crate) async fn stop_at_end_of_run(&self) {
         let is_idle = lock(&self.pending).runs.is_empty();
-        self.stop_with_timeout(if is_idle && !self.is_local() { SSH_FLUSH_TIMEOUT } else { EXIT_TIMEOUT }).await;
+        self.stop_with_timeout(if is_idle && !self.is_local() {
+            SSH_FLUSH_TIMEOUT
+        } else {
+            EXIT_TIMEOUT
+        })
+        .await;
     }
 
     /// Sends `Stop`, or closes the agent's stdin if requests are still running, and waits up to
@@ -509,8 +514,10 @@ impl Agent {
 
 /// Returns the error for a ledger that exists but cannot be read.
 pub fn unreadable_ledger(host: &str, why: &str) -> Box<Diagnostic> {
-    let error =
-        Diagnostic::new(Kind::Failed, format!("cannot determine what was applied to {host}: {why}"));
+    let error = Diagnostic::new(
+        Kind::Failed,
+        format!("cannot determine what was applied to {host}: {why}"),
+    );
     Box::new(error.hint("the next apply renames that file and starts a new ledger"))
 }
 

@@ -349,7 +349,10 @@ impl Host {
 
     /// Stops the agents at the end of the run, waiting only briefly for idle remote agents.
     pub(crate) async fn stop_at_end_of_run(&self) {
-        futures::future::join_all(self.take_agents().await.iter().map(|agent| agent.stop_at_end_of_run())).await;
+        futures::future::join_all(
+            self.take_agents().await.iter().map(|agent| agent.stop_at_end_of_run()),
+        )
+        .await;
     }
 
     async fn take_agents(&self) -> Vec<Arc<Agent>> {

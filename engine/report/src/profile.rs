@@ -178,8 +178,11 @@ impl Profile {
             let host_connections = connections.get(&*task.host).into_iter().flatten();
             let connecting: Duration =
                 host_connections.map(|connection| connection.overlap(task)).sum();
-            let (breakdown, first, last) =
-                by_host.entry(&task.host).or_insert((TimeBreakdown::default(), task.began, task.ended));
+            let (breakdown, first, last) = by_host.entry(&task.host).or_insert((
+                TimeBreakdown::default(),
+                task.began,
+                task.ended,
+            ));
             breakdown.connecting += connecting.min(task.duration());
             breakdown.executing += task.duration().saturating_sub(connecting);
             (*first, *last) = ((*first).min(task.began), (*last).max(task.ended));
@@ -218,10 +221,14 @@ impl Profile {
     /// Returns for each task its longest span, the total time of its spans and their number, sorted
     /// by the longest span, descending.
     fn slowest_tasks(&self) -> Vec<(&Span, Duration, usize)> {
-        let mut task_times: IndexMap<(&str, Option<&str>), (&Span, Duration, usize)> = IndexMap::new();
+        let mut task_times: IndexMap<(&str, Option<&str>), (&Span, Duration, usize)> =
+            IndexMap::new();
         for span in &self.tasks {
-            let entry =
-                task_times.entry((&span.name, span.place.as_deref())).or_insert((span, Duration::ZERO, 0));
+            let entry = task_times.entry((&span.name, span.place.as_deref())).or_insert((
+                span,
+                Duration::ZERO,
+                0,
+            ));
             if span.duration() > entry.0.duration() {
                 entry.0 = span;
             }

@@ -117,7 +117,8 @@ impl Run {
     /// Returns an error if `--start-at-task` matched no task and the run was not stopped. Call it
     /// after all plays.
     pub fn unmatched_start(&self) -> Option<Diagnostic> {
-        let name = language::locks::lock(&self.selection.start_at).clone().filter(|_| !self.stopped())?;
+        let name =
+            language::locks::lock(&self.selection.start_at).clone().filter(|_| !self.stopped())?;
         let error = Diagnostic::input(format!("no task is called `{name}`, so nothing was run"));
         let error = error.hint("`--start-at-task` finds tasks by their `name`, also with `*`, but not tasks loaded by `include_…`");
         let message = format!(

@@ -488,8 +488,9 @@ pub fn extra_vars(option: &str, vault: &Vault) -> Result<IndexMap<String, Bindin
     let source = match option.strip_prefix('@') {
         Some(path) => {
             let source = language::source::Source::read(path);
-            let source = source
-                .map_err(|e| e.note(format!("this variables file was passed with `-e {option}`")))?;
+            let source = source.map_err(|e| {
+                e.note(format!("this variables file was passed with `-e {option}`"))
+            })?;
             vault.plain(source)?
         }
         None => language::source::Source::new("--extra-vars", option),

@@ -142,7 +142,10 @@ impl Session<'_> {
             .collect();
         let failure = Failure {
             status: response.status,
-            ..Failure::new(format!("the vault rejected the request for {path}: {status} {}", response.reason))
+            ..Failure::new(format!(
+                "the vault rejected the request for {path}: {status} {}",
+                response.reason
+            ))
         };
         let failure = errors
             .iter()

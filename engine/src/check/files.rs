@@ -85,7 +85,8 @@ impl Walk<'_> {
         play_scope: &PlayScope,
     ) {
         let mut name_variables = self.variables_read(name_node, false);
-        name_variables.extend(self.definitions_used_by(name_node, task_scope, play_scope).into_keys());
+        name_variables
+            .extend(self.definitions_used_by(name_node, task_scope, play_scope).into_keys());
         let is_condition_on_name = |condition: &Node| {
             let tests_file = strings(condition)
                 .iter()

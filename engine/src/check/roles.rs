@@ -78,8 +78,7 @@ impl Walk<'_> {
         self.check_keywords(&role_use.keywords);
         self.check_variables(&role_use.params);
         self.names.read_variables(&role_use.params, self.templates);
-        let Some(role) = self.load_roles(&role_use.name, None, task_scope, play_scope).pop()
-        else {
+        let Some(role) = self.load_roles(&role_use.name, None, task_scope, play_scope).pop() else {
             return;
         };
         self.check_role(
@@ -160,11 +159,8 @@ impl Walk<'_> {
         task_scope: &TaskScope,
         play_scope: &mut PlayScope,
     ) -> Vec<Arc<Role>> {
-        let text = substitute_known_directories(
-            name.as_str().unwrap_or_default(),
-            task_scope,
-            play_scope,
-        );
+        let text =
+            substitute_known_directories(name.as_str().unwrap_or_default(), task_scope, play_scope);
         let is_template = text.contains("{{");
         let resolved = if is_template {
             self.resolve(name, task, task_scope, play_scope)

@@ -69,12 +69,7 @@ impl Walk<'_> {
 
     /// Checks one task: its module and arguments, its variables and notifications, and the files
     /// and roles that it refers to.
-    fn check_task(
-        &mut self,
-        task: &Arc<Task>,
-        task_scope: &TaskScope,
-        play_scope: &mut PlayScope,
-    ) {
+    fn check_task(&mut self, task: &Arc<Task>, task_scope: &TaskScope, play_scope: &mut PlayScope) {
         let task_scope = &task_scope.within(&task.keywords);
         let collections = library::searched_collections(task_scope.collections.as_ref());
         let task = &library::resolve_task_among(task, &collections);
@@ -132,7 +127,10 @@ impl Walk<'_> {
             self.names.define("_task");
         }
         let loop_control_value = |key: &str| {
-            task.loop_control.as_ref().and_then(|loop_control_value| loop_control_value.get(key)).and_then(Node::as_str)
+            task.loop_control
+                .as_ref()
+                .and_then(|loop_control_value| loop_control_value.get(key))
+                .and_then(Node::as_str)
         };
         for name in ["loop_var", "index_var"].into_iter().filter_map(loop_control_value) {
             self.names.define(name);
@@ -220,9 +218,9 @@ impl Walk<'_> {
                 let known = has_template(file)
                     .then(|| self.find_files(&file_use, task_scope, play_scope))
                     .flatten();
-                let found = known.filter(|files| !files.is_empty()).unwrap_or_else(|| {
-                    self.candidate_files(file, "tasks", task_scope, play_scope)
-                });
+                let found = known
+                    .filter(|files| !files.is_empty())
+                    .unwrap_or_else(|| self.candidate_files(file, "tasks", task_scope, play_scope));
                 if found.is_empty() && !has_template(file) {
                     return self.error(missing_file_error(
                         "task file",
@@ -343,12 +341,7 @@ impl Walk<'_> {
 
     /// Checks that a task's template file exists and is valid, and records the variables that it
     /// uses.
-    fn check_template(
-        &mut self,
-        task: &Task,
-        task_scope: &TaskScope,
-        play_scope: &mut PlayScope,
-    ) {
+    fn check_template(&mut self, task: &Task, task_scope: &TaskScope, play_scope: &mut PlayScope) {
         let Some(src) = argument(task, "src") else { return };
         let name = src.as_str().unwrap_or_default();
         if has_template(src) {

@@ -497,9 +497,7 @@ impl<'a> Walk<'a> {
             return found.into_iter().collect();
         }
         let found = literal_parts(&text)
-            .map(|parts| {
-                self.files_matching(&parts, &dedicated_dirs(kind, task_scope, play_scope))
-            })
+            .map(|parts| self.files_matching(&parts, &dedicated_dirs(kind, task_scope, play_scope)))
             .unwrap_or_default();
         self.names.has_dynamic_names |= found.is_empty();
         found

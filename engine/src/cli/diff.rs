@@ -147,8 +147,9 @@ impl Diff {
         let mut password_sources: Vec<Wanted> =
             vault.ids.iter().map(|id| Wanted::parse(id)).collect();
         password_sources.extend(vault.password_files.iter().map(Wanted::unnamed));
-        if let Some(script) =
-            password_sources.iter().find(|candidate| may_run_code_from(repository, &candidate.source))
+        if let Some(script) = password_sources
+            .iter()
+            .find(|candidate| may_run_code_from(repository, &candidate.source))
         {
             let error = Diagnostic::input(format!(
                 "`engine diff` does not run `{}`, because the branch may have changed it",

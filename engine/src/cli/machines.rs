@@ -5,9 +5,9 @@ use super::exit::{CommandResult, print_errors};
 use super::rules::{
     EXIT_REJECTED, InventoryRules, disk_deletion_violation, unconfirmed_change_violation,
 };
+use super::setup::inventory::read_inventory;
 use super::setup::options::InventoryOptions;
 use super::setup::session::Session;
-use super::setup::inventory::read_inventory;
 use inventory::Inventory;
 use language::diagnostic::{Diagnostic, EXIT_DONE, EXIT_INTERRUPTED, Kind};
 use machines::{Cluster, Instance, Interrupts, Machine, Outcome, Plan, Selection, Store};

@@ -219,8 +219,11 @@ pub fn main() -> ExitCode {
         Command::Man { folder } => match clap_mangen::generate_to(Cli::command(), &folder) {
             Ok(()) => Ok(EXIT_DONE),
             Err(e) => Err(vec![
-                Diagnostic::new(Kind::System, format!("cannot write man pages to `{}`", folder.display()))
-                    .note(e.to_string()),
+                Diagnostic::new(
+                    Kind::System,
+                    format!("cannot write man pages to `{}`", folder.display()),
+                )
+                .note(e.to_string()),
             ]),
         },
         Command::Agent { job: true, .. } => return ::modules::agent::job(),

@@ -121,10 +121,12 @@ impl Modules {
         print(&match (&selected[..], format) {
             ([builtin], _) => builtin.page(format),
             (all, Format::Text) => format_list(all),
-            (all, Format::Json) => to_pretty_json(&all.iter().map(|builtin| builtin.json()).collect()),
-            (all, Format::Markdown) => {
-                markdown::index(all.iter().map(|builtin| (builtin.name(), first_sentence(builtin.doc()))))
+            (all, Format::Json) => {
+                to_pretty_json(&all.iter().map(|builtin| builtin.json()).collect())
             }
+            (all, Format::Markdown) => markdown::index(
+                all.iter().map(|builtin| (builtin.name(), first_sentence(builtin.doc()))),
+            ),
         });
         Ok(EXIT_DONE)
     }
@@ -146,12 +148,14 @@ fn write_pages(folder: &Path, selected: &[BuiltinModule], format: Format) -> Com
         })
         .collect();
     if format == Format::Markdown {
-        let index =
-            markdown::index(selected.iter().map(|builtin| (builtin.name(), first_sentence(builtin.doc()))));
+        let index = markdown::index(
+            selected.iter().map(|builtin| (builtin.name(), first_sentence(builtin.doc()))),
+        );
         pages.push((folder.join("README.md"), index));
     }
     for (path, text) in &pages {
-        language::files::write::shared(path, text.as_bytes()).map_err(|why| write_error(path, why))?;
+        language::files::write::shared(path, text.as_bytes())
+            .map_err(|why| write_error(path, why))?;
     }
     Ok(EXIT_DONE)
 }

@@ -77,8 +77,10 @@ impl Serve {
             .bus_folder
             .as_ref()
             .map(|folder| std::path::absolute(folder).unwrap_or_else(|_| folder.clone()));
-        let bus =
-            self.bus.clone().map(|servers| BusAddress { servers, folder: BusFolder::new(bus_folder) });
+        let bus = self
+            .bus
+            .clone()
+            .map(|servers| BusAddress { servers, folder: BusFolder::new(bus_folder) });
         if let Some(job) = jobs.iter().find(|job| job.kind == JobKind::TakeOver && bus.is_none()) {
             let error = Diagnostic::input(format!(
                 "the job `{}` needs a message bus to find the runs of other controllers",

@@ -106,7 +106,8 @@ fn consul_nodes() {
     assert_eq!(host(&found, "n1")["consul_services"]["web-app"]["port"], 80);
     let (_, words) = inventory("c.yml", "plugin: consul\n", &[("CONSUL_HTTP_ADDR", &url)]);
     assert!(
-        words.contains("Consul rejected the request for /catalog/nodes: 403") && words.contains("Permission denied"),
+        words.contains("Consul rejected the request for /catalog/nodes: 403")
+            && words.contains("Permission denied"),
         "{words}"
     );
 }

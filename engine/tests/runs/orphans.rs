@@ -84,7 +84,8 @@ fn a_changed_resource_stays_and_is_named() {
         assert!(
             output
                 .lines()
-                .any(|line| line.contains(name) && line.ends_with("it was changed since the last apply")),
+                .any(|line| line.contains(name)
+                    && line.ends_with("it was changed since the last apply")),
             "{task}\n{output}"
         );
     }

@@ -288,7 +288,9 @@ fn write_new_pair(
         Ok(private)
     })?;
     let line = public.as_ref().map(SshPublicKey::line).unwrap_or_default();
-    host.write_generated(public_path, public_desired, false, "ssh-keygen", |_| Ok(line.into_bytes()))?;
+    host.write_generated(public_path, public_desired, false, "ssh-keygen", |_| {
+        Ok(line.into_bytes())
+    })?;
     Ok(public)
 }
 

@@ -227,21 +227,23 @@ impl Overlay {
     /// before `first_index`. Prefers one with known effects to an arbitrary command.
     fn creator_since(&self, first_index: usize, object: HostObject<'_>) -> Option<&str> {
         let query = CreatorQuery::of(object);
-        let mut creators = self.makers.get(first_index..).unwrap_or_default().iter().filter(|creator| {
-            let started = self.includes_service_files
-                && matches!(
-                    (&creator.makes, object),
-                    (PossibleEffects::Started, HostObject::Path(_) | HostObject::Other)
-                );
-            started || creator.makes.may_create(&query)
-        });
+        let mut creators =
+            self.makers.get(first_index..).unwrap_or_default().iter().filter(|creator| {
+                let started = self.includes_service_files
+                    && matches!(
+                        (&creator.makes, object),
+                        (PossibleEffects::Started, HostObject::Path(_) | HostObject::Other)
+                    );
+                started || creator.makes.may_create(&query)
+            });
         let first = creators.next()?;
         // An action known to create such objects is a better explanation than an arbitrary command.
         let most_specific = std::iter::once(first)
             .chain(creators)
             .find(|creator| !matches!(creator.makes, PossibleEffects::Anything))
             .unwrap_or(first);
-        let likeliest = || likeliest_package(self.makers.get(first_index..).unwrap_or_default(), &query);
+        let likeliest =
+            || likeliest_package(self.makers.get(first_index..).unwrap_or_default(), &query);
         let is_package = matches!(most_specific.makes, PossibleEffects::Package(_));
         Some(&if is_package { likeliest().unwrap_or(most_specific) } else { most_specific }.what)
     }

@@ -105,7 +105,10 @@ fn install(path: &Path, program: &[u8]) -> io::Result<()> {
         || found.uid() != rustix::process::geteuid().as_raw()
         || found.mode() & 0o077 != 0
     {
-        return Err(io::Error::other(format!("{} is not private to this user", directory.display())));
+        return Err(io::Error::other(format!(
+            "{} is not private to this user",
+            directory.display()
+        )));
     }
     // The agent's launch command removes files with this prefix that a killed process left behind.
     let mut new = tempfile::Builder::new().prefix(".new-").tempfile_in(directory)?;

@@ -256,7 +256,9 @@ pub fn clean_up() {
         let _ = fs::remove_file(last_rollback_file);
     }
     let Some(timers_directory) = store::state_file_path("guards") else { return };
-    for directory in fs::read_dir(&timers_directory).into_iter().flatten().flatten().map(|entry| entry.path()) {
+    for directory in
+        fs::read_dir(&timers_directory).into_iter().flatten().flatten().map(|entry| entry.path())
+    {
         let names =
             fs::read_dir(&directory).into_iter().flatten().flatten().map(|entry| entry.file_name());
         let names: Vec<String> = names.map(|name| name.to_string_lossy().into_owned()).collect();

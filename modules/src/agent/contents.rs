@@ -293,7 +293,8 @@ impl Blobs for Contents {
     }
 
     fn read_along(&mut self, current_listing: Option<(&Listing, usize)>) {
-        self.current_listing = current_listing.map(|(listing, bytes_left)| (listing.clone(), bytes_left));
+        self.current_listing =
+            current_listing.map(|(listing, bytes_left)| (listing.clone(), bytes_left));
     }
 
     fn package_files(&mut self, names: Vec<String>) -> Vec<PackageFiles> {

@@ -138,7 +138,9 @@ pub(super) fn run_all(
                     let _ = std::env::set_current_dir(directory);
                 }
                 // A retried task is waiting for an external change, so cached searches are stale.
-                if queue_position.is_none_or(|queue_position| last_step.replace(queue_position.number) == Some(queue_position.number)) {
+                if queue_position.is_none_or(|queue_position| {
+                    last_step.replace(queue_position.number) == Some(queue_position.number)
+                }) {
                     host.forget_searches();
                 }
                 if !was_awaited && await_others(&request, &mut host, &mut waiting, jobs) {
@@ -268,8 +270,8 @@ pub(super) fn run_all(
             }
             ToAgent::Settle(finished_handlers) => {
                 // If a handler cannot be removed, it runs again, which is safer than not running.
-                let _ =
-                    pending_handlers::place().map(|file| pending_handlers::settle(&file, &finished_handlers));
+                let _ = pending_handlers::place()
+                    .map(|file| pending_handlers::settle(&file, &finished_handlers));
                 continue;
             }
             ToAgent::Forget => {

@@ -205,11 +205,13 @@ fn is_still_valid(
     let changes = host.finish();
     host.restore_plan(plan);
     let needs_recheck = |change: &Change| {
-        finished.open.iter().any(|resource| {
-            (&resource.kind, &resource.name) == (&change.kind, &change.name)
-        })
+        finished
+            .open
+            .iter()
+            .any(|resource| (&resource.kind, &resource.name) == (&change.kind, &change.name))
     };
-    plan_result.is_err() || !changes.iter().any(|change| change.is_persistent() && needs_recheck(change))
+    plan_result.is_err()
+        || !changes.iter().any(|change| change.is_persistent() && needs_recheck(change))
 }
 
 /// Runs a request, and returns its response with its journal and ledger records. With
@@ -415,9 +417,10 @@ fn execute_request(
                 .as_ref()
                 .and_then(|plan| plan.possible_creator_of(HostObject::Other).map(str::to_owned));
             response.status = match before {
-                Some(what) => {
-                    Status::Unknown(format!("{what} is still pending; the task currently fails with: {}", failure.message))
-                }
+                Some(what) => Status::Unknown(format!(
+                    "{what} is still pending; the task currently fails with: {}",
+                    failure.message
+                )),
                 None => Status::Failed(*failure),
             };
         }

@@ -42,7 +42,9 @@ pub(crate) fn read(source: &Source, builder: &mut InventoryBuilder) {
         match &section {
             Section::Hosts(group) => parse_host_line(text, group, &place, builder),
             Section::Vars(group) => parse_variable_line(text, group, &place, builder),
-            Section::Children(parent) => parse_child_line(text, parent, &place, builder, &mut declared),
+            Section::Children(parent) => {
+                parse_child_line(text, parent, &place, builder, &mut declared)
+            }
         }
     }
     let known_groups: Vec<String> =

@@ -107,11 +107,17 @@ fn set_host_variables(host: &str, vars: &Value, builder: &mut InventoryBuilder) 
 }
 
 /// Adds one group of a script's JSON output, with its hosts, children and variables.
-fn add_group(name: &str, body: &Value, place: &Place, builder: &mut InventoryBuilder) -> Result<()> {
+fn add_group(
+    name: &str,
+    body: &Value,
+    place: &Place,
+    builder: &mut InventoryBuilder,
+) -> Result<()> {
     builder.ensure_group(name);
     let malformed_error = |problem: &str| {
         Box::new(
-            Diagnostic::input(format!("{problem} of group `{name}` in the script's output")).at(place),
+            Diagnostic::input(format!("{problem} of group `{name}` in the script's output"))
+                .at(place),
         )
     };
     if let Some(hosts) = body.as_list() {

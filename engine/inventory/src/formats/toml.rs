@@ -61,7 +61,9 @@ fn value_to_node(source: &Source, value: &toml::Spanned<DeValue<'_>>) -> Node {
         }
         DeValue::Boolean(flag) => Data::Bool(*flag),
         DeValue::Datetime(time) => Data::Str(time.to_string().into()),
-        DeValue::Array(items) => Data::List(items.iter().map(|item| value_to_node(source, item)).collect()),
+        DeValue::Array(items) => {
+            Data::List(items.iter().map(|item| value_to_node(source, item)).collect())
+        }
         DeValue::Table(table) => Data::Map(table_to_pairs(source, table)),
     };
     Node::new(place(source, &value.span()), data)

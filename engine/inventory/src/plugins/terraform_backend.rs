@@ -220,7 +220,9 @@ fn read(path: &Path, options: &Options<'_>) -> Result<Value> {
     let text = std::fs::read(path).map_err(|e| {
         let failure =
             Failure::new(format!("cannot read the state {}", path.display())).note(e.to_string());
-        options.service_error(failure.hint("apply the project first, or specify the path of its state file"))
+        options.service_error(
+            failure.hint("apply the project first, or specify the path of its state file"),
+        )
     })?;
     parse_state(&text, &path.display().to_string(), options)
 }

@@ -34,7 +34,9 @@ pub(super) fn decode_text(bytes: Vec<u8>) -> Result<String, DecodeError> {
 }
 
 fn decode_utf16(bytes: &[u8], unit: fn([u8; 2]) -> u16) -> Result<String, DecodeError> {
-    let (pairs, []) = bytes.as_chunks::<2>() else { return Err(DecodeError::ByteOrderMark("UTF-16")) };
+    let (pairs, []) = bytes.as_chunks::<2>() else {
+        return Err(DecodeError::ByteOrderMark("UTF-16"));
+    };
     let units = pairs.iter().map(|pair| unit(*pair));
     char::decode_utf16(units)
         .collect::<Result<String, _>>()

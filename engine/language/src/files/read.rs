@@ -87,8 +87,10 @@ fn not_found_error(path: &Path) -> Diagnostic {
     let diagnostic = Diagnostic::input(format!("`{}` does not exist", path.display()));
     let folder = path.parent().filter(|f| !f.as_os_str().is_empty()).unwrap_or(Path::new("."));
     let Ok(entries) = fs::read_dir(folder) else {
-        return diagnostic
-            .note(format!("its directory `{}` does not exist or cannot be read", folder.display()));
+        return diagnostic.note(format!(
+            "its directory `{}` does not exist or cannot be read",
+            folder.display()
+        ));
     };
     let names: Vec<String> =
         entries.flatten().map(|e| e.file_name().to_string_lossy().into_owned()).collect();

@@ -12,7 +12,7 @@ pub(crate) mod text;
 
 use super::scope::omit::{OMIT, contains_omitted, without_omitted};
 use super::values::call_arguments::{Call, DataFilter, ValueFilter};
-use super::values::convert::{to_plain_data, text_of, to_jinja};
+use super::values::convert::{text_of, to_jinja, to_plain_data};
 use super::values::errors::plugin_error;
 use super::values::undefined::{ChainableUndefined, first_gap};
 use containers::{dicts, json_query, keys, lists, random, select, sets};

@@ -8,7 +8,7 @@ use super::filters::text::urls::Url;
 use super::filters::text::versions::version;
 use super::rendering::plugins;
 use super::values::call_arguments::{Call, float};
-use super::values::convert::{to_plain_data, list_of, text_of};
+use super::values::convert::{list_of, text_of, to_plain_data};
 use super::values::errors::{plugin_error, template_error};
 use super::values::keys::Keys;
 use super::values::undefined::first_gap;

@@ -16,7 +16,7 @@ use super::rendering::evaluate::{self, compute_as_data, node_value};
 use super::rendering::plugins;
 use super::scope::{cache, guess};
 use super::values::call_arguments::{self, Call};
-use super::values::convert::{self, to_plain_data, to_jinja};
+use super::values::convert::{self, to_jinja, to_plain_data};
 use super::values::errors::{
     diagnose, from_diagnostic, plugin_error, record_missing_variable, template_error,
     undefined_cause, with_plugin_hint,

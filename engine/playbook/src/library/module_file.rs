@@ -11,7 +11,8 @@ const NON_MODULE_EXTENSIONS: [&str; 10] =
 
 /// The files found, by directory and module name, with the directory's modification time. A
 /// collection can have hundreds of modules, and every task looks one up for every host.
-static MODULE_FILE_CACHE: Mutex<BTreeMap<PathBuf, (SystemTime, PathBuf)>> = Mutex::new(BTreeMap::new());
+static MODULE_FILE_CACHE: Mutex<BTreeMap<PathBuf, (SystemTime, PathBuf)>> =
+    Mutex::new(BTreeMap::new());
 
 /// Finds the module `name` in a directory: a file with that name and any extension, or none.
 pub(super) fn find_module_file(folder: &Path, name: &str) -> Option<PathBuf> {

@@ -18,7 +18,10 @@ pub(crate) struct Planners(Mutex<ByFileSystem>);
 impl Planners {
     /// Makes `agent` the one that plans for its machine, moving the overlay to it from the previous
     /// one. No other can take over while the returned lock guard is held.
-    pub(crate) async fn make_planner(&self, agent: &Arc<Agent>) -> Result<MutexGuard<'_, ByFileSystem>> {
+    pub(crate) async fn make_planner(
+        &self,
+        agent: &Arc<Agent>,
+    ) -> Result<MutexGuard<'_, ByFileSystem>> {
         let mut planners = self.0.lock().await;
         if let Some(previous) =
             planners.get(&agent.tree).filter(|previous| !Arc::ptr_eq(previous, agent))

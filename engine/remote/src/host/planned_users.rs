@@ -124,7 +124,8 @@ fn adjust_for_planned_user(user: &str, mut response: Response, is_home_known: bo
 /// Rewrites the user facts that another user gathered so that they describe `user`, who does not
 /// exist yet; ids, GECOS and shell become unknown.
 fn rewrite_user_facts(user: &str, home: Option<&str>, facts: &mut Map) {
-    let unknown_value = || Value::unknown(format!("the account of {user}, which does not exist yet"));
+    let unknown_value =
+        || Value::unknown(format!("the account of {user}, which does not exist yet"));
     for (name, value) in facts.iter_mut() {
         match name.as_str() {
             Some("ansible_user_id") => *value = Value::str(user),

@@ -42,7 +42,13 @@ impl Program {
         let search_dirs: Vec<PathBuf> =
             configured_dir.into_iter().chain(path.parent().map(Path::to_owned)).collect();
         let agents = Executable::all_embedded().into_iter().map(Arc::new).collect();
-        Program { path, file, agents: Mutex::new(agents), search_dirs, fallback_dirs: Mutex::default() }
+        Program {
+            path,
+            file,
+            agents: Mutex::new(agents),
+            search_dirs,
+            fallback_dirs: Mutex::default(),
+        }
     }
 
     /// Locks the list of agents. On first use, adds the agent for this machine's architecture
@@ -73,8 +79,10 @@ impl Program {
         let is_current = |agent: &Path| {
             modified_at(agent).is_some_and(|modified| Some(modified) >= modified_at(file))
         };
-        if let Some(agent) =
-            search_dirs.iter().map(|directory| directory.join(&name)).find(|agent| is_current(agent))
+        if let Some(agent) = search_dirs
+            .iter()
+            .map(|directory| directory.join(&name))
+            .find(|agent| is_current(agent))
         {
             return Executable::with_sibling_core(
                 &agent,
@@ -85,7 +93,12 @@ impl Program {
         }
         let sibling_agent = path.with_file_name("engine-agent");
         if is_same_build(&sibling_agent) {
-            Executable::with_sibling_core(&sibling_agent, "engine-core-agent", local_machine, is_same_build)
+            Executable::with_sibling_core(
+                &sibling_agent,
+                "engine-core-agent",
+                local_machine,
+                is_same_build,
+            )
         } else {
             Executable::at(path, file, local_machine)
         }
@@ -150,8 +163,11 @@ impl Program {
             return Err(Box::new(error.hint("only the `raw` module works on this host")));
         };
         let name = format!("engine-agent-{}", machine.name);
-        let found =
-            self.search_dirs.iter().map(|directory| directory.join(&name)).find(|path| path.is_file());
+        let found = self
+            .search_dirs
+            .iter()
+            .map(|directory| directory.join(&name))
+            .find(|path| path.is_file());
         let Some(path) = found else {
             return Err(Box::new(self.missing_agent_error(host, uname, machine, &name)));
         };
@@ -178,8 +194,10 @@ impl Program {
         name: &str,
     ) -> Diagnostic {
         let Machine { target, compiler, .. } = machine;
-        let directory =
-            self.search_dirs.first().map_or_else(|| ".".into(), |directory| directory.display().to_string());
+        let directory = self
+            .search_dirs
+            .first()
+            .map_or_else(|| ".".into(), |directory| directory.display().to_string());
         let linker = format!("CARGO_TARGET_{}_LINKER", target.to_uppercase().replace('-', "_"));
         Diagnostic::new(Kind::Unreachable, format!("{host} is a `{uname}` machine, and this program has no agent for it"))
             .note(format!("release builds embed the agent; this build looked for {name} in {}", self.describe_search_dirs()))

@@ -83,7 +83,8 @@ impl Listener for JobFiles {
         if data.get("res").is_some_and(|result| result.to_string().len() > max_result_bytes) {
             data.insert("res".into(), json!({}));
         }
-        event_json.insert("event_data".into(), if omits_data { json!({}) } else { Json::Object(data) });
+        event_json
+            .insert("event_data".into(), if omits_data { json!({}) } else { Json::Object(data) });
         self.write(uuid.as_str().unwrap_or_default(), &Json::Object(event_json));
         print_bytes(encode_marker(&json!({"uuid": uuid})).as_bytes());
         print_output();

@@ -52,8 +52,10 @@ fn build_document(plays: Vec<Json>, data: &Map<String, Json>) -> Json {
     };
     let host_stats = |host: &String| {
         let counter_names = ["ok", "changed", "failures", "skipped", "rescued", "ignored"];
-        let mut counters: Map<String, Json> =
-            counter_names.iter().map(|counter| ((*counter).to_owned(), count(counter, host))).collect();
+        let mut counters: Map<String, Json> = counter_names
+            .iter()
+            .map(|counter| ((*counter).to_owned(), count(counter, host)))
+            .collect();
         counters.insert("unreachable".into(), count("dark", host));
         (host.clone(), Json::Object(counters))
     };

@@ -154,9 +154,14 @@ impl MailEnvelope {
         }
         let text = self.build_message(subject, body);
         match &self.way {
-            MailDelivery::Server(server, port, login) => {
-                smtp::send(server, *port, login.as_ref(), extract_address(&self.from), &recipients, &text)
-            }
+            MailDelivery::Server(server, port, login) => smtp::send(
+                server,
+                *port,
+                login.as_ref(),
+                extract_address(&self.from),
+                &recipients,
+                &text,
+            ),
             MailDelivery::Sendmail => sendmail(extract_address(&self.from), &recipients, &text),
         }
     }

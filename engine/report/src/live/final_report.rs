@@ -33,8 +33,9 @@ type RenderedFailure<'a> = (&'a str, &'a Failure, String);
 /// failure are grouped.
 pub(super) fn failures(mut failures: Vec<Failure>, p: Paint) -> String {
     // Sort by task, since hosts finish in any order.
-    failures
-        .sort_by(|(a, first_task, _), (b, other, _)| (first_task.id, a.len(), a).cmp(&(other.id, b.len(), b)));
+    failures.sort_by(|(a, first_task, _), (b, other, _)| {
+        (first_task.id, a.len(), a).cmp(&(other.id, b.len(), b))
+    });
     let mut groups: IndexMap<(u32, String), Vec<RenderedFailure<'_>>> = IndexMap::new();
     for failure in &failures {
         let (host, task, result) = failure;
@@ -48,7 +49,8 @@ pub(super) fn failures(mut failures: Vec<Failure>, p: Paint) -> String {
     for group in groups.values() {
         let hosts: Vec<&str> = group.iter().map(|(host, ..)| *host).collect();
         let (first, (_, task, result), text) = &group[0];
-        let status_label = if result.status == Status::Unreachable { "unreachable" } else { "failed" };
+        let status_label =
+            if result.status == Status::Unreachable { "unreachable" } else { "failed" };
         let example = if group.iter().all(|(.., other)| other == text) {
             String::new()
         } else {
@@ -56,7 +58,12 @@ pub(super) fn failures(mut failures: Vec<Failure>, p: Paint) -> String {
         };
         let hosts = legible::line(&names(&hosts)).into_owned();
         let text = with_all_addresses(text, group.iter().map(|(.., text)| text.as_str()));
-        let _ = write!(out, "\n{}: {hosts}: {}{example}\n{text}", p.red(status_label), p.bold(&task.name));
+        let _ = write!(
+            out,
+            "\n{}: {hosts}: {}{example}\n{text}",
+            p.red(status_label),
+            p.bold(&task.name)
+        );
         out.extend(explain_hint(first, task, result));
     }
     out

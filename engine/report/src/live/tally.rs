@@ -156,8 +156,11 @@ impl Tally {
 /// Adds a host's result to the line of hosts with the same status, task and message, or starts a
 /// new line. A line keeps the longest duration.
 fn add_result(lines: &mut HostGroups, host: &str, result: ResultLine) {
-    let key =
-        (result.status_label.clone(), result.task.clone(), normalize_for_grouping(&result.text, host));
+    let key = (
+        result.status_label.clone(),
+        result.task.clone(),
+        normalize_for_grouping(&result.text, host),
+    );
     let line =
         lines.entry(key).or_insert_with(|| HostGroup { hosts: Vec::new(), result: result.clone() });
     let elapsed = line.result.elapsed.max(result.elapsed);

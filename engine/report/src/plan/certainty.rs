@@ -209,7 +209,11 @@ mod tests {
                 None,
                 "may run: its condition depends on written.changed",
             ),
-            unknown("Edit", None, "/etc/x may be created by the package nginx or one that it needs"),
+            unknown(
+                "Edit",
+                None,
+                "/etc/x may be created by the package nginx or one that it needs",
+            ),
             unknown("Change", None, "/srv may be created by `curl `x``"),
             unknown("Send", None, "the answer to POST http://example.org"),
         ];

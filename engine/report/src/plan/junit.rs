@@ -74,7 +74,8 @@ fn write_undeclared(out: &mut String, undeclared: &[UndeclaredResources]) {
 }
 
 fn write_verdicts(out: &mut String, verdicts: &[Verdict]) {
-    let (tests, failures) = (verdicts.len(), verdicts.iter().filter(|verdict| !verdict.passed).count());
+    let (tests, failures) =
+        (verdicts.len(), verdicts.iter().filter(|verdict| !verdict.passed).count());
     let _ = writeln!(
         out,
         "  <testsuite name=\"rules\" tests=\"{tests}\" failures=\"{failures}\" skipped=\"0\">"

@@ -10,16 +10,25 @@ const MAX_LISTED_RESOURCES: usize = 5;
 /// `None` if there are none. The text is not escaped.
 pub fn undeclared_message(undeclared: &[UndeclaredResources]) -> Option<String> {
     // Two tasks may have declared the same resource.
-    let count: usize =
-        undeclared.iter().map(|undeclared| undeclared.resources.iter().collect::<IndexSet<_>>().len()).sum();
-    let names: IndexSet<&str> =
-        undeclared.iter().flat_map(|undeclared| &undeclared.resources).map(String::as_str).collect();
+    let count: usize = undeclared
+        .iter()
+        .map(|undeclared| undeclared.resources.iter().collect::<IndexSet<_>>().len())
+        .sum();
+    let names: IndexSet<&str> = undeclared
+        .iter()
+        .flat_map(|undeclared| &undeclared.resources)
+        .map(String::as_str)
+        .collect();
     let omitted_count = names.len().saturating_sub(MAX_LISTED_RESOURCES);
     let mut name_list = names.into_iter().take(MAX_LISTED_RESOURCES).collect::<Vec<_>>().join(", ");
     if omitted_count > 0 {
         name_list += &format!(" and {omitted_count} more");
     }
-    let hosts = if undeclared.len() > 1 { format!(" on {} hosts", undeclared.len()) } else { String::new() };
+    let hosts = if undeclared.len() > 1 {
+        format!(" on {} hosts", undeclared.len())
+    } else {
+        String::new()
+    };
     match count {
         0 => None,
         1 => Some(format!(

@@ -122,7 +122,8 @@ fn render_group(at: usize, group: Group<'_>, summaries: &[&TaskSummary<'_>]) -> 
         }
     };
     if matches!(group, Group::KnownAfterApply(..)) {
-        return summaries.iter().fold(heading + "\n", |out, summary| out + &summary.rendered) + "\n";
+        return summaries.iter().fold(heading + "\n", |out, summary| out + &summary.rendered)
+            + "\n";
     }
     let mut out = String::new();
     for pieces in summaries.chunk_by(|summary, next| summary.task == next.task) {

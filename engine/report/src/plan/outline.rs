@@ -257,7 +257,11 @@ pub(crate) fn unchanged_in_all<'s, 'a: 's, T: 's>(
 ) -> Vec<&'a str> {
     let hosts =
         parts.map(|part| part.unchanged_hosts.iter().copied().collect::<IndexSet<&'a str>>());
-    hosts.reduce(|common, part_hosts| &common & &part_hosts).unwrap_or_default().into_iter().collect()
+    hosts
+        .reduce(|common, part_hosts| &common & &part_hosts)
+        .unwrap_or_default()
+        .into_iter()
+        .collect()
 }
 
 /// The indices of a summary: unchanged, and with the host's name replaced if it occurs.
@@ -366,10 +370,13 @@ fn common_directory(plan: &Plan) -> &str {
 /// the general cause that other rows may share.
 pub(crate) fn split_reason(reason: &str) -> (&str, &str) {
     // Plans that released versions saved say "may be made by" and "comes first".
-    if let Some(at) = reason.find(" may be created by ").or_else(|| reason.find(" may be made by ")) {
+    if let Some(at) = reason.find(" may be created by ").or_else(|| reason.find(" may be made by "))
+    {
         return (&reason[..at], &reason[at + 1..]);
     }
-    let first = reason.strip_suffix(')').filter(|reason| reason.ends_with(" is still pending") || reason.ends_with(" comes first"));
+    let first = reason
+        .strip_suffix(')')
+        .filter(|reason| reason.ends_with(" is still pending") || reason.ends_with(" comes first"));
     first.and_then(|reason| reason.rsplit_once(" (")).unwrap_or(("", reason))
 }
 
@@ -466,7 +473,10 @@ pub(crate) fn format_package(change: &PlannedChange) -> String {
 /// Returns `with N dependencies` for a package entry, or `None` if it has none.
 pub(crate) fn dependency_note(dependency_count: usize) -> Option<String> {
     (dependency_count > 0).then(|| {
-        format!("with {dependency_count} {}", if dependency_count > 1 { "dependencies" } else { "dependency" })
+        format!(
+            "with {dependency_count} {}",
+            if dependency_count > 1 { "dependencies" } else { "dependency" }
+        )
     })
 }
 

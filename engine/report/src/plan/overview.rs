@@ -232,8 +232,10 @@ fn counts_by_host(plan: &Plan) -> HashMap<&str, Counts> {
         let mut totals = Totals::default();
         totals.count(row);
         // As in the title, package dependencies are not counted as created.
-        let is_new_dependency = |change: &&PlannedChange| change.needed && change.action == Action::Create;
-        let create = totals.create.saturating_sub(row.changes.iter().filter(is_new_dependency).count());
+        let is_new_dependency =
+            |change: &&PlannedChange| change.needed && change.action == Action::Create;
+        let create =
+            totals.create.saturating_sub(row.changes.iter().filter(is_new_dependency).count());
         let Totals { update, delete, run, unknown, failed, unreachable, .. } = totals;
         let counts = [failed + unreachable, delete, create, update, run, unknown];
         if counts.iter().any(|count| *count > 0) {

@@ -37,7 +37,11 @@ impl Attributes {
         for field in change.notable_fields() {
             let name = legible::line(&field.name);
             if let Some(text) = outline::changed_lines(field) {
-                match if shows_context { None } else { shorten_content_diff(field, change.action, &text) } {
+                match if shows_context {
+                    None
+                } else {
+                    shorten_content_diff(field, change.action, &text)
+                } {
                     None => attributes.diff_lines.push_str(&text),
                     Some((place, lines)) => {
                         attributes.short.extend(place);

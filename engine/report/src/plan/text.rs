@@ -257,11 +257,7 @@ pub fn summary(plan: &Plan) -> String {
         (totals.create - dependency_count, "to create"),
         (
             dependency_count,
-            if dependency_count == 1 {
-                "package dependency"
-            } else {
-                "package dependencies"
-            },
+            if dependency_count == 1 { "package dependency" } else { "package dependencies" },
         ),
         (totals.update, "to change"),
         (totals.delete, "to remove"),

@@ -26,7 +26,8 @@ impl Profile {
     pub(super) fn advice(&self) -> Vec<Advice> {
         let mut suggestions: IndexMap<String, Advice> = IndexMap::new();
         let mut add = |key: String, max_saving: Duration, suggestion: String| {
-            let previous_saving = suggestions.get(&key).map_or(Duration::ZERO, |advice| advice.max_saving);
+            let previous_saving =
+                suggestions.get(&key).map_or(Duration::ZERO, |advice| advice.max_saving);
             if max_saving >= MIN_SAVING && max_saving > previous_saving {
                 suggestions.insert(key, Advice { max_saving, suggestion });
             }

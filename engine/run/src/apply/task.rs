@@ -315,7 +315,9 @@ fn store_facts(run: &Run, host: &str, outcome: &TaskOutcome) {
     match &outcome.fact_owner {
         FactOwner::Own => run.fleet.store_reported_facts(host, facts),
         // `set_fact`: values set by the user, which also become variables.
-        FactOwner::Delegate(other) if !outcome.assignments.is_empty() => run.fleet.add_facts(other, facts),
+        FactOwner::Delegate(other) if !outcome.assignments.is_empty() => {
+            run.fleet.add_facts(other, facts)
+        }
         FactOwner::Delegate(other) => run.fleet.store_reported_facts(other, facts),
         FactOwner::Nobody => {}
     }

@@ -371,7 +371,12 @@ impl<'a> PlayExpander<'a> {
 
     /// Expands tasks and blocks into steps. If `filter_by_tags` is true, omits those excluded by
     /// tags.
-    fn expand_items(&mut self, items: &[Item], context: &Context, filter_by_tags: bool) -> Result<()> {
+    fn expand_items(
+        &mut self,
+        items: &[Item],
+        context: &Context,
+        filter_by_tags: bool,
+    ) -> Result<()> {
         for item in items {
             match item {
                 Item::Task(task) => self.task(task, context, filter_by_tags)?,
@@ -398,7 +403,12 @@ impl<'a> PlayExpander<'a> {
 
     /// Expands the `block`, `rescue` and `always` sections of a block, and adds an end step if it
     /// has either of the last two.
-    fn expand_sections(&mut self, block: &Arc<Block>, outer: &Context, filter_by_tags: bool) -> Result<()> {
+    fn expand_sections(
+        &mut self,
+        block: &Arc<Block>,
+        outer: &Context,
+        filter_by_tags: bool,
+    ) -> Result<()> {
         let mut context = self.inherit(outer, &block.keywords)?;
         context.notify.extend(block.notify.iter().cloned());
         let section = Section {

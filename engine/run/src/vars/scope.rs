@@ -179,7 +179,10 @@ impl Levels {
 
     /// Calls `visit` for the task's role and its parents, then for the play's roles, last first,
     /// until it breaks.
-    fn visit_roles(&self, visit: &mut dyn FnMut(&RoleInstance) -> ControlFlow<()>) -> ControlFlow<()> {
+    fn visit_roles(
+        &self,
+        visit: &mut dyn FnMut(&RoleInstance) -> ControlFlow<()>,
+    ) -> ControlFlow<()> {
         self.roles().try_for_each(|role| visit(role))?;
         self.play
             .iter()
@@ -224,9 +227,10 @@ impl Levels {
     ) -> ControlFlow<()> {
         let origin = self.host.as_ref().and_then(|host| origin(&read(&host.open), name).cloned());
         match origin.filter(|_| first_value(visit_lower_levels).is_some()) {
-            Some(origin) => {
-                visit(Origin::Uncertain, Binding::Value(Value::unknown(format!("{name}, {origin}"))))
-            }
+            Some(origin) => visit(
+                Origin::Uncertain,
+                Binding::Value(Value::unknown(format!("{name}, {origin}"))),
+            ),
             None => ControlFlow::Continue(()),
         }
     }
@@ -395,7 +399,11 @@ fn visit_lists<'a>(
 }
 
 /// Passes `node` to `visit` if it is `Some`, else continues the search.
-fn visit_node(node: Option<&Node>, origin: Origin, visit: &mut LevelVisitor<'_>) -> ControlFlow<()> {
+fn visit_node(
+    node: Option<&Node>,
+    origin: Origin,
+    visit: &mut LevelVisitor<'_>,
+) -> ControlFlow<()> {
     node.map_or(ControlFlow::Continue(()), |node| visit(origin, Binding::Source(node.clone())))
 }
 

@@ -352,9 +352,10 @@ impl<'a> Account<'a> {
         if let Some(id) = self.field("subscription_id").or(self.active_subscription.as_deref()) {
             return Ok(id.to_owned());
         }
-        let subscriptions = manager.pages("/subscriptions?api-version=2022-12-01", "value", |page| {
-            page["nextLink"].as_str().filter(|link| !link.is_empty()).map(str::to_owned)
-        })?;
+        let subscriptions =
+            manager.pages("/subscriptions?api-version=2022-12-01", "value", |page| {
+                page["nextLink"].as_str().filter(|link| !link.is_empty()).map(str::to_owned)
+            })?;
         let ids: Vec<&str> =
             subscriptions.iter().filter_map(|entry| entry["subscriptionId"].as_str()).collect();
         let failure = match ids[..] {
@@ -439,8 +440,10 @@ fn cloud(name: &str, environment: &Environment) -> Result<Cloud> {
             let root = url.trim_end_matches('/');
             let metadata_json = Api::new("the cloud", root, environment)
                 .get("/metadata/endpoints?api-version=2022-09-01")?;
-            let metadata_json =
-                metadata_json.as_array().and_then(|clouds| clouds.first()).unwrap_or(&metadata_json);
+            let metadata_json = metadata_json
+                .as_array()
+                .and_then(|clouds| clouds.first())
+                .unwrap_or(&metadata_json);
             let text = |json_pointer: &str| {
                 metadata_json
                     .pointer(json_pointer)

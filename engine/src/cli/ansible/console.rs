@@ -160,7 +160,9 @@ impl ConsoleProgram {
 
     /// Runs a module ad hoc on the selected hosts, and discards the exit code.
     fn run_module(&self, module: &str, args: &str) -> Result<(), Vec<Diagnostic>> {
-        AdHoc::for_module(self.options.clone(), module, args, self.playbook_dir.clone()).run().map(drop)
+        AdHoc::for_module(self.options.clone(), module, args, self.playbook_dir.clone())
+            .run()
+            .map(drop)
     }
 
     /// Returns the directory used as the playbook directory.

@@ -1,8 +1,8 @@
 //! `ansible-inventory`: prints hosts, groups and variables as JSON, YAML or a tree.
 
+use crate::cli::setup::inventory::read_inventory_with_extra_vars;
 use crate::cli::setup::options::InventoryOptions;
 use crate::cli::setup::session::playbook_directory;
-use crate::cli::setup::inventory::read_inventory_with_extra_vars;
 use clap::Parser;
 use inventory::{Inventory, LOCAL_NAMES, View};
 use language::diagnostic::Diagnostic;

@@ -248,8 +248,10 @@ impl Revisions {
         BufReader::new(&declarations).read_line(&mut line)?;
         declarations.seek(SeekFrom::Start(line.len() as u64))?;
         let mut summary: ProjectSummary = serde_json::from_str(&line)?;
-        let relative_to_project = |path: &Path| path.strip_prefix(project).unwrap_or(path).to_owned();
-        summary.playbooks = summary.playbooks.iter().map(|path| relative_to_project(path)).collect();
+        let relative_to_project =
+            |path: &Path| path.strip_prefix(project).unwrap_or(path).to_owned();
+        summary.playbooks =
+            summary.playbooks.iter().map(|path| relative_to_project(path)).collect();
         summary.sources = summary
             .sources
             .iter()

@@ -56,7 +56,10 @@ impl Request {
             becomes: connection.becomes,
             become_user: connection.become_user.clone(),
             connection: connection.connection.clone(),
-            passwords: secrets.iter().map(|secret| (secret.id.clone(), secret.password.clone())).collect(),
+            passwords: secrets
+                .iter()
+                .map(|secret| (secret.id.clone(), secret.password.clone()))
+                .collect(),
             snapshot: None,
             readable: Vec::new(),
             group_names: Vec::new(),

@@ -129,8 +129,9 @@ impl Collections {
                         packages.iter().map(|package| version(package).chars().count()).collect(),
                         "Version".len(),
                     );
-                    let row =
-                        |name: &str, version: &str| format!("{name:name_width$} {version:version_width$}\n");
+                    let row = |name: &str, version: &str| {
+                        format!("{name:name_width$} {version:version_width$}\n")
+                    };
                     let rows: String = packages
                         .iter()
                         .map(|package| row(&line(&package.name), &line(&version(package))))
@@ -153,7 +154,8 @@ impl Roles {
         {
             let version = |package: &Installed| {
                 line(
-                    package.version
+                    package
+                        .version
                         .as_deref()
                         .filter(|text| !text.is_empty())
                         .unwrap_or("(unknown version)"),

@@ -416,8 +416,9 @@ fn format_summary(
         .iter()
         .map(|result| format_package_change(&result.package, &result.outcome, paint))
         .collect();
-    let count =
-        |predicate: fn(&Outcome) -> bool| results.iter().filter(|result| predicate(&result.outcome)).count();
+    let count = |predicate: fn(&Outcome) -> bool| {
+        results.iter().filter(|result| predicate(&result.outcome)).count()
+    };
     let changed = count(|outcome| *outcome != Outcome::Kept);
     let locked = written.map_or_else(String::new, |path| format!("; wrote `{}`", path.display()));
     text.push_str(python_report);

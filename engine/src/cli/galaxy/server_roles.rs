@@ -62,9 +62,10 @@ impl Setup {
                 "\nID         Source     Repo\n---------- ---------- ----------\n".to_owned();
             for integration in &integrations {
                 let text = |name: &str| {
-                    integration[name]
-                        .as_str()
-                        .map_or_else(|| integration[name].to_string(), |text| line(text).into_owned())
+                    integration[name].as_str().map_or_else(
+                        || integration[name].to_string(),
+                        |text| line(text).into_owned(),
+                    )
                 };
                 let _ = writeln!(
                     out,

@@ -119,8 +119,11 @@ impl Skeleton {
             )))
         };
         fs::create_dir_all(to.join(subdirectory)).map_err(copy_error)?;
-        let mut names: Vec<_> =
-            fs::read_dir(&from).map_err(copy_error)?.flatten().map(|entry| entry.file_name()).collect();
+        let mut names: Vec<_> = fs::read_dir(&from)
+            .map_err(copy_error)?
+            .flatten()
+            .map(|entry| entry.file_name())
+            .collect();
         names.sort();
         for name in names {
             let path = subdirectory.join(&name);

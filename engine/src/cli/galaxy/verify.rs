@@ -102,8 +102,9 @@ impl Verify {
                 folder.join("ansible_collections")
             }
         };
-        let on_disk =
-            folders.iter().find_map(|folder| installed(Kind::Collection, &package_directory(folder), name));
+        let on_disk = folders
+            .iter()
+            .find_map(|folder| installed(Kind::Collection, &package_directory(folder), name));
         let on_disk = on_disk.ok_or_else(|| {
             let error = Diagnostic::input(format!("the collection `{name}` is not installed"));
             vec![error.note(format!("searched in: {}", language::files::listed(folders)))]

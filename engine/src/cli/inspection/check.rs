@@ -3,9 +3,9 @@
 use crate::check::{Finding, Report, Severity, check};
 use crate::cli::exit::CommandResult;
 use crate::cli::setup::config::Config;
+use crate::cli::setup::inventory::inventory_sources;
 use crate::cli::setup::options::InventoryOptions;
 use crate::cli::setup::playbooks::{default_playbook, resolve_playbooks};
-use crate::cli::setup::inventory::inventory_sources;
 use inventory::Inventory;
 use language::diagnostic::{Diagnostic, EXIT_DONE, EXIT_INPUT};
 use language::template::Templates;

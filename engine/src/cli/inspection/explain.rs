@@ -5,10 +5,10 @@ mod text;
 
 use crate::cli::exit::CommandResult;
 use crate::cli::setup::config::Config;
+use crate::cli::setup::inventory::inventory_sources;
 use crate::cli::setup::options::{ConnectionOptions, InventoryOptions, PlaybookOptions};
 use crate::cli::setup::playbooks::has_default_playbook;
 use crate::cli::setup::session::{Session, playbook_directory, runtime};
-use crate::cli::setup::inventory::inventory_sources;
 use facts::HostFacts;
 use language::diagnostic::{Diagnostic, EXIT_DONE, EXIT_INPUT};
 use protocol::change::Named;

@@ -1,9 +1,9 @@
 //! `engine inventory`: hosts, groups and their variables.
 
 use crate::cli::exit::CommandResult;
+use crate::cli::setup::inventory::read_inventory;
 use crate::cli::setup::options::InventoryOptions;
 use crate::cli::setup::session::playbook_directory;
-use crate::cli::setup::inventory::read_inventory;
 use inventory::{Format, View};
 use language::diagnostic::{Diagnostic, EXIT_DONE};
 use std::path::PathBuf;

@@ -126,7 +126,9 @@ impl Drift {
     /// Returns a paragraph that names the hosts to which nothing was applied, or an empty string.
     /// Warnings report other reasons.
     fn format_unknown_hosts(&self, unknown: &[UnknownDrift]) -> String {
-        let hosts = unknown.iter().filter(|unknown_host| unknown_host.why == UnknownDriftReason::NothingApplied);
+        let hosts = unknown
+            .iter()
+            .filter(|unknown_host| unknown_host.why == UnknownDriftReason::NothingApplied);
         let hosts: Vec<&str> = hosts.map(|unknown_host| unknown_host.host.as_str()).collect();
         let reason = self.project.as_ref().map_or("nothing was applied there".into(), |name| {
             format!("the project {name} was never applied there")
@@ -211,8 +213,12 @@ fn format_summary(plan: &Plan, gaps: &DriftGaps, shows_lines: bool) -> String {
     let drifted_hosts = hosts.iter().filter(|host| changes(host).next().is_some()).count();
     let totals = plan.totals();
     // Hosts whose ledger could not be read are counted separately.
-    let failed = (totals.failed + totals.unreachable)
-        .saturating_sub(unknown.iter().filter(|unknown_host| unknown_host.why == UnknownDriftReason::Failed).count());
+    let failed = (totals.failed + totals.unreachable).saturating_sub(
+        unknown
+            .iter()
+            .filter(|unknown_host| unknown_host.why == UnknownDriftReason::Failed)
+            .count(),
+    );
     let found = [(resources, "resource"), (handlers, "pending handler")];
     let found: Vec<String> = found
         .into_iter()

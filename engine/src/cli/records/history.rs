@@ -93,10 +93,17 @@ fn is_undo(run: &Run, ledgers: &[UserLedger]) -> bool {
 
 /// Formats the history of hosts as text, grouping hosts with the same runs. `lists_tasks` adds the
 /// tasks that each run last applied.
-fn format_history(histories: &[(String, Vec<UserLedger>)], paint: Paint, lists_tasks: bool) -> String {
+fn format_history(
+    histories: &[(String, Vec<UserLedger>)],
+    paint: Paint,
+    lists_tasks: bool,
+) -> String {
     let mut groups: IndexMap<String, Vec<&str>> = IndexMap::new();
     for (host, user_ledgers) in histories {
-        groups.entry(format_host_runs(host, user_ledgers, paint, lists_tasks)).or_default().push(host);
+        groups
+            .entry(format_host_runs(host, user_ledgers, paint, lists_tasks))
+            .or_default()
+            .push(host);
     }
     groups.iter().fold(String::new(), |out, (runs, hosts)| {
         format!("{out}{}\n{runs}", paint.bold(&text::names(hosts)))
@@ -105,7 +112,12 @@ fn format_history(histories: &[(String, Vec<UserLedger>)], paint: Paint, lists_t
 
 /// Formats a host's runs, one line each. `lists_tasks` adds below each run the resources and tasks
 /// that it was the last to apply.
-fn format_host_runs(host: &str, user_ledgers: &[UserLedger], paint: Paint, lists_tasks: bool) -> String {
+fn format_host_runs(
+    host: &str,
+    user_ledgers: &[UserLedger],
+    paint: Paint,
+    lists_tasks: bool,
+) -> String {
     let mut out = String::new();
     let rows = runs_on_host(host, user_ledgers);
     let width = rows.iter().map(|(run, _)| run.project.len()).max().unwrap_or(0);

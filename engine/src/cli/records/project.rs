@@ -79,7 +79,11 @@ impl Project {
                         || "forgotten".to_owned(),
                         |new_name| format!("renamed to {}", line(new_name)),
                     );
-                    print(&format!("{}: {task_count} of {}, {outcome}\n", line(&host), line(project)));
+                    print(&format!(
+                        "{}: {task_count} of {}, {outcome}\n",
+                        line(&host),
+                        line(project)
+                    ));
                 }
                 Err(error) => errors.push(*error),
             }

@@ -102,9 +102,17 @@ impl Metrics {
             "Duration of a job's last run.",
             &|job| single_sample(job.duration),
         );
-        write_metric("engine_job_last_exit_code", "gauge", "Exit code of a job's last run.", &|job| {
-            job.last_exit_code.map(|code| (String::new(), f64::from(code))).into_iter().collect()
-        });
+        write_metric(
+            "engine_job_last_exit_code",
+            "gauge",
+            "Exit code of a job's last run.",
+            &|job| {
+                job.last_exit_code
+                    .map(|code| (String::new(), f64::from(code)))
+                    .into_iter()
+                    .collect()
+            },
+        );
         write_metric(
             "engine_drifted_resources",
             "gauge",

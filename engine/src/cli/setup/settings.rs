@@ -28,17 +28,24 @@ pub(super) fn resolve_settings(
     };
     let escalation = |variable: &str, key: &str| config.text(variable, "privilege_escalation", key);
     let ssh = |variable: &str, key: &str| config.text(variable, "ssh_connection", key);
-    let common_args =
-        connection.ssh_common_args.clone().or_else(|| ssh("ANSIBLE_SSH_COMMON_ARGS", "ssh_common_args"));
-    let extra =
-        connection.ssh_extra_args.clone().or_else(|| ssh("ANSIBLE_SSH_EXTRA_ARGS", "ssh_extra_args"));
+    let common_args = connection
+        .ssh_common_args
+        .clone()
+        .or_else(|| ssh("ANSIBLE_SSH_COMMON_ARGS", "ssh_common_args"));
+    let extra = connection
+        .ssh_extra_args
+        .clone()
+        .or_else(|| ssh("ANSIBLE_SSH_EXTRA_ARGS", "ssh_extra_args"));
     let mut ssh_args = Vec::new();
     for text in [ssh("ANSIBLE_SSH_ARGS", "ssh_args"), common_args, extra].into_iter().flatten() {
         ssh_args.extend(transport::split_args(&text).map_err(|e| vec![*e])?);
     }
     let passwords = Passwords::collect(connection, config)?;
     playbook::library::also(
-        connection.module_path.iter().flat_map(|text| std::env::split_paths(text).collect::<Vec<_>>()),
+        connection
+            .module_path
+            .iter()
+            .flat_map(|text| std::env::split_paths(text).collect::<Vec<_>>()),
     );
     let mut more_settings = MoreSettings::default();
     more_settings.become_exe = escalation("ANSIBLE_BECOME_EXE", "become_exe");

@@ -483,7 +483,9 @@ fn normalize(text: &str, ignore_timestamps: bool) -> String {
             }
         } else if line.starts_with("    Signature Algorithm:") && !line.starts_with("        ") {
             break;
-        } else if ignore_timestamps && (word.starts_with("Not Before") || word.starts_with("Not After")) {
+        } else if ignore_timestamps
+            && (word.starts_with("Not Before") || word.starts_with("Not After"))
+        {
             continue;
         } else if extensions_start.is_some() && line.starts_with("                ") {
             // A continuation line of the previous extension.
@@ -491,7 +493,8 @@ fn normalize(text: &str, ignore_timestamps: bool) -> String {
             out.push(before + "\n" + line);
         } else {
             out.push(line.to_string());
-            extensions_start = extensions_start.or((word == "X509v3 extensions:").then_some(out.len()));
+            extensions_start =
+                extensions_start.or((word == "X509v3 extensions:").then_some(out.len()));
         }
     }
     // The order of extensions has no meaning and depends on the program that issued the

@@ -74,7 +74,9 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
     };
     let existing = host.files().read(&path)?;
     let same = match (&existing, &generated) {
-        (Some(existing), Some((key_format, key, _))) => contains_key(existing, key_format, key, host)?,
+        (Some(existing), Some((key_format, key, _))) => {
+            contains_key(existing, key_format, key, host)?
+        }
         _ => host.is_generated_during_apply(&path),
     };
     let generate_content =

@@ -1,7 +1,7 @@
 //! The `x509_crl` module: manages certificate revocation lists (CRLs).
 
 use super::csr::name_attributes;
-use super::signature::{verify_signature, kind, sign};
+use super::signature::{kind, sign, verify_signature};
 use super::{Key, converge_generated_file, remove_output_file};
 use crate::x509::asn1::decode::{BITS, BYTES, DerReader, SEQUENCE, decoded, pem};
 use crate::x509::asn1::encode::{
@@ -224,9 +224,10 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
     let generate_content = |host: &mut Host| match old.filter(|_| keep_existing) {
         Some(old) => Ok(encode(old)),
         None => {
-            let signature = host.with_private_file("list", &unsigned_crl.tbs_der, |host, file| {
-                sign(&key, &args.digest, file, host)
-            })?;
+            let signature =
+                host.with_private_file("list", &unsigned_crl.tbs_der, |host, file| {
+                    sign(&key, &args.digest, file, host)
+                })?;
             Ok(encode(unsigned_crl.to_der(&signature)))
         }
     };

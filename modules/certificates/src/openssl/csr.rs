@@ -279,11 +279,13 @@ fn normalize(args: &Args, description: Description) -> Vec<(&'static str, Value)
             "signature_valid" | "subject" => return None,
             "subject_ordered" if args.subject_ordered.is_some() => value,
             "extensions_by_oid" => {
-                let unparsed_extensions = value.as_map().into_iter().flatten().filter(|(oid, _)| {
-                    !oid.as_str().is_some_and(|oid| PARSED_EXTENSIONS.contains(&oid))
-                });
-                let unparsed_extensions: BTreeMap<String, Value> =
-                    unparsed_extensions.map(|(oid, value)| (oid.to_string(), value.clone())).collect();
+                let unparsed_extensions =
+                    value.as_map().into_iter().flatten().filter(|(oid, _)| {
+                        !oid.as_str().is_some_and(|oid| PARSED_EXTENSIONS.contains(&oid))
+                    });
+                let unparsed_extensions: BTreeMap<String, Value> = unparsed_extensions
+                    .map(|(oid, value)| (oid.to_string(), value.clone()))
+                    .collect();
                 Value::map(unparsed_extensions)
             }
             _ if value.as_list().is_some() => sorted(&value),

@@ -196,7 +196,8 @@ pub(super) fn choose_action(
     let text = String::from_utf8_lossy(content);
     let is_encrypted = text.contains("ENCRYPTED");
     let properties = KeyProperties::of(content, args.passphrase.as_deref(), Some(args.kind), host)?;
-    let Some(properties) = properties.filter(|_| is_encrypted == args.key_format().passphrase.is_some())
+    let Some(properties) =
+        properties.filter(|_| is_encrypted == args.key_format().passphrase.is_some())
     else {
         let message = "Unable to read the key. The key is protected with a another passphrase / no passphrase or broken. Will not proceed.";
         return match args.regenerate {

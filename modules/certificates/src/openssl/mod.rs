@@ -133,12 +133,14 @@ fn sort_extension_values(text: &str) -> String {
     for line in text.lines() {
         // Directory names contain commas themselves.
         let sorted_line =
-            (follows_list_heading && !line.contains("DirName:") && !line.contains("othername:")).then(|| {
-                let all: BTreeSet<&str> = line.trim().split(", ").collect();
-                all.into_iter().collect::<Vec<_>>().join(", ")
-            });
+            (follows_list_heading && !line.contains("DirName:") && !line.contains("othername:"))
+                .then(|| {
+                    let all: BTreeSet<&str> = line.trim().split(", ").collect();
+                    all.into_iter().collect::<Vec<_>>().join(", ")
+                });
         lines.push(sorted_line.unwrap_or_else(|| line.to_string()));
-        follows_list_heading = line.contains("Extended Key Usage:") || line.contains("Subject Alternative Name:");
+        follows_list_heading =
+            line.contains("Extended Key Usage:") || line.contains("Subject Alternative Name:");
     }
     lines.join("\n")
 }

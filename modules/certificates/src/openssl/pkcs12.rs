@@ -229,7 +229,8 @@ fn wanted_contents(args: &Args, host: &mut Host) -> Result<ArchiveContents, Modu
         )?);
     }
     for text in args.other_certificates_content.iter().flatten() {
-        other_certificates.extend(certificates(text.as_bytes(), args.other_certificates_parse_all)?);
+        other_certificates
+            .extend(certificates(text.as_bytes(), args.other_certificates_parse_all)?);
     }
     if key.is_none() && certificate.is_none() && other_certificates.is_empty() {
         return Err(ModuleError::failed(
@@ -278,14 +279,21 @@ impl ArchiveContents {
     /// Returns true if both have the same name, key and certificates, whatever the order of the
     /// other certificates.
     fn is_same(&self, other: &ArchiveContents) -> bool {
-        let certificate_set = |contents: &ArchiveContents| contents.other_certificates.iter().cloned().collect::<BTreeSet<_>>();
+        let certificate_set = |contents: &ArchiveContents| {
+            contents.other_certificates.iter().cloned().collect::<BTreeSet<_>>()
+        };
         (&self.name, &self.key, &self.certificate) == (&other.name, &other.key, &other.certificate)
             && certificate_set(self) == certificate_set(other)
     }
 
     /// Returns the key and all certificates as concatenated PEM.
     fn text(&self) -> String {
-        self.key.iter().chain(&self.certificate).chain(&self.other_certificates).map(String::as_str).collect()
+        self.key
+            .iter()
+            .chain(&self.certificate)
+            .chain(&self.other_certificates)
+            .map(String::as_str)
+            .collect()
     }
 }
 
@@ -387,7 +395,8 @@ impl ArchiveContents {
             contents.certificate = Some(certificate);
             contents.name = contents.name.or(name);
         }
-        contents.other_certificates = certificates.into_iter().map(|(certificate, ..)| certificate).collect();
+        contents.other_certificates =
+            certificates.into_iter().map(|(certificate, ..)| certificate).collect();
         contents
     }
 }

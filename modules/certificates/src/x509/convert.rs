@@ -57,9 +57,7 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
         }
         (None, Some(text)) if args.src_content_base64 => {
             let bytes = STANDARD.decode(text.split_whitespace().collect::<String>());
-            bytes.map_err(|why| {
-                ModuleError::failed(format!("src_content is not Base64: {why}"))
-            })?
+            bytes.map_err(|why| ModuleError::failed(format!("src_content is not Base64: {why}")))?
         }
         _ => super::read_input(args.src_path.as_deref(), args.src_content.as_deref(), host)?,
     };

@@ -107,8 +107,10 @@ fn describe_der(der: &[u8], entries: bool) -> Option<Description> {
 
 /// Returns each revoked certificate's entry in a CRL in DER, both parsed and as raw DER.
 pub(crate) fn entries(der: &[u8]) -> Vec<(Value, Vec<u8>)> {
-    let revoked =
-        DerReader(der).next().and_then(|sequence| sequence.children().take_if(SEQUENCE)).and_then(|signed| {
+    let revoked = DerReader(der)
+        .next()
+        .and_then(|sequence| sequence.children().take_if(SEQUENCE))
+        .and_then(|signed| {
             let mut reader = signed.children();
             reader.take_if(INTEGER);
             // Skip the algorithm, the issuer, `thisUpdate` and the optional `nextUpdate`.

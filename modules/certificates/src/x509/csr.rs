@@ -76,7 +76,8 @@ fn read(der: &[u8]) -> Option<Description> {
             .flatten()
     });
     let extensions = Extensions::of({ wanted }.next());
-    let is_valid = key.verify_signature(&signature_algorithm(&algorithm), signed.whole, signature.bits());
+    let is_valid =
+        key.verify_signature(&signature_algorithm(&algorithm), signed.whole, signature.bits());
     let mut out = vec![
         ("signature_valid", is_valid.map_or(Value::Null, Value::Bool)),
         ("subject", subject),

@@ -58,8 +58,11 @@ pub fn satisfies(shape: Shape, strictness: Strictness, wanted: &Json, existing: 
             let (wanted, existing) = (list(wanted), list(existing));
             let contains_wanted =
                 wanted.iter().all(|item| existing.iter().any(|other| item_matches(item, other)));
-            contains_wanted && (!strict
-                || existing.iter().all(|other| wanted.iter().any(|item| item_matches(item, other))))
+            contains_wanted
+                && (!strict
+                    || existing
+                        .iter()
+                        .all(|other| wanted.iter().any(|item| item_matches(item, other))))
         }
         Shape::Dict => {
             let empty = serde_json::Map::new();

@@ -141,5 +141,8 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
             .with("rc", rc)
             .into());
     }
-    Ok(Outcome::new().with("stdout", output_value(out)).with("stderr", output_value(err)).with("rc", rc))
+    Ok(Outcome::new()
+        .with("stdout", output_value(out))
+        .with("stderr", output_value(err))
+        .with("rc", rc))
 }

@@ -486,9 +486,12 @@ fn tag_as(
     let after =
         image.map_or_else(|| Value::unknown(format!("the image {name}")), |i| value(&i["Id"]));
     let planned_state = image.map_or_else(|| after.clone(), value);
-    let change =
-        Change::new(if before.is_null() { Action::Create } else { Action::Update }, "image", new_name)
-            .field("id", value(&before), after);
+    let change = Change::new(
+        if before.is_null() { Action::Create } else { Action::Update },
+        "image",
+        new_name,
+    )
+    .field("id", value(&before), after);
     let (base, tag) = split_image_name(new_name);
     let call = Call::new(
         "POST",

@@ -186,7 +186,8 @@ pub(crate) fn stored_login(config: &Json, registry: &str) -> Option<(String, Str
     };
     let auths = config["auths"].as_object()?;
     let found = auths.get(registry).or_else(|| {
-        auths.iter()
+        auths
+            .iter()
             .find(|(name, _)| normalize_registry(name) == normalize_registry(registry))
             .map(|(_, entry)| entry)
     })?;

@@ -149,7 +149,8 @@ pub(crate) fn parse_duration_nanos(option: &str, text: &str) -> Result<i64, Modu
         return Err(invalid_duration());
     }
     while !rest.is_empty() {
-        let end = rest.find(|c: char| !c.is_ascii_digit() && c != '.').ok_or_else(invalid_duration)?;
+        let end =
+            rest.find(|c: char| !c.is_ascii_digit() && c != '.').ok_or_else(invalid_duration)?;
         let number: f64 = rest[..end].parse().map_err(|_| invalid_duration())?;
         let word = rest[end..]
             .find(|c: char| c.is_ascii_digit())

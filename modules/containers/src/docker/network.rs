@@ -159,7 +159,8 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
             && (args.connected.is_empty() || args.appends)
             && !joining.iter().any(|name| matches_container(m, name))
     };
-    let rejoining: Vec<&String> = old_members.iter().filter(should_rejoin).map(|(_, name)| name).collect();
+    let rejoining: Vec<&String> =
+        old_members.iter().filter(should_rejoin).map(|(_, name)| name).collect();
     joining.extend(rejoining);
     let leaving: Vec<&String> = remaining
         .iter()

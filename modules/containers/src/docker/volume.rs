@@ -178,9 +178,13 @@ fn differing_options(body: &Json, existing: &Json) -> Vec<(&'static str, Json, J
     let differing = compared_options.into_iter().filter(|(_, key, inspection_key, shape)| {
         let strictness =
             if *shape == Shape::Value { Strictness::Strict } else { Strictness::AllowMorePresent };
-        !body[*key].is_null() && !satisfies(*shape, strictness, &body[*key], &existing[*inspection_key])
+        !body[*key].is_null()
+            && !satisfies(*shape, strictness, &body[*key], &existing[*inspection_key])
     });
-    differing.map(|(option, key, inspection_key, _)| (option, existing[inspection_key].clone(), body[key].clone()))
+    differing
+        .map(|(option, key, inspection_key, _)| {
+            (option, existing[inspection_key].clone(), body[key].clone())
+        })
         .collect()
 }
 

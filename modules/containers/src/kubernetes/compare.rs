@@ -64,12 +64,8 @@ fn hide(object: &mut Json, path: &str) {
         None => path.split_at(path.find(['.', '[']).unwrap_or(path.len())),
     };
     match object {
-        Json::Object(fields) if rest.is_empty() => {
-            drop(fields.shift_remove(first))
-        }
-        Json::Object(fields) => {
-            fields.get_mut(first).into_iter().for_each(|part| hide(part, rest))
-        }
+        Json::Object(fields) if rest.is_empty() => drop(fields.shift_remove(first)),
+        Json::Object(fields) => fields.get_mut(first).into_iter().for_each(|part| hide(part, rest)),
         Json::Array(items) => {
             let Some(index) = first.parse().ok().filter(|index| *index < items.len()) else {
                 return;

@@ -150,7 +150,9 @@ impl ConnectionArgs<'_> {
             ),
         ] {
             if lacks_counterpart {
-                return Err(ModuleError::failed(format!("k8s: `{argument}` needs `{counterpart}`")));
+                return Err(ModuleError::failed(format!(
+                    "k8s: `{argument}` needs `{counterpart}`"
+                )));
             }
         }
         Ok(Some(login).filter(|login| !login.is_empty()))

@@ -362,13 +362,15 @@ fn converge_object(
     let (kind, title) = (object.kind.kind.as_str(), object.title());
     let planned_object = planned::lookup(object, api, host);
     let namespace_plan = namespace_change(object, api, host);
-    let should_fetch =
-        planned_object.is_none() && namespace_plan == NamespaceChange::Unchanged && !object.kind.is_planned;
+    let should_fetch = planned_object.is_none()
+        && namespace_plan == NamespaceChange::Unchanged
+        && !object.kind.is_planned;
     let mut live_object =
         if should_fetch { api.object(object, host)?.unwrap_or_default() } else { Json::Null };
     let mut current = live_object.clone();
     if let Some(planned_object) = &planned_object {
-        (live_object, current) = (planned_object.live_object.clone(), planned_object.planned_state.clone());
+        (live_object, current) =
+            (planned_object.live_object.clone(), planned_object.planned_state.clone());
     }
     if args.state == State::Absent {
         // Declare it absent even if it is deleted along with its namespace.
@@ -386,7 +388,8 @@ fn converge_object(
         host.declare(kind, title.clone(), false);
     }
     // An existing object that will be deleted first would distort the dry run of its replacement.
-    let mut awaits_deletion = planned_object.is_some() && !live_object.is_null() && current.is_null();
+    let mut awaits_deletion =
+        planned_object.is_some() && !live_object.is_null() && current.is_null();
     if is_being_deleted(&current) {
         host.warn(format!("{kind} {title} is being removed: it will be recreated afterwards"));
         if !wait(args, host, "whether the object has been deleted", |host| {

@@ -65,7 +65,8 @@ fn count_declared_leaves(fields: &Map<String, Json>, declared: Option<&Json>) ->
                 Some(children) => count_declared_leaves(children, part),
                 None => (usize::from(part.is_some()), 1),
             };
-        (declared_count, total_count) = (declared_count + child_declared, total_count + child_total);
+        (declared_count, total_count) =
+            (declared_count + child_declared, total_count + child_total);
     }
     (declared_count, total_count)
 }

@@ -29,8 +29,9 @@ fn mark_definition(given: &Value, kind: Option<&str>) -> Value {
     match given {
         Value::Str(text) if text.contains("Secret") => match yaml(text) {
             Ok(all) => {
-                let all =
-                    Value::list(all.iter().map(|item| mark_definition(&Value::from_json(item), kind)));
+                let all = Value::list(
+                    all.iter().map(|item| mark_definition(&Value::from_json(item), kind)),
+                );
                 // Keep YAML that contains no Secret unchanged.
                 if all.has_secret() { all } else { given.clone() }
             }
@@ -72,7 +73,11 @@ fn mark_credentials(config: &Value) -> Value {
             let mark = |(name, value): (&Value, &Value)| {
                 (
                     name.clone(),
-                    if is_credential(name) { value.clone().into_secret() } else { mark_credentials(value) },
+                    if is_credential(name) {
+                        value.clone().into_secret()
+                    } else {
+                        mark_credentials(value)
+                    },
                 )
             };
             fields.iter().map(mark).collect::<Map>().into()

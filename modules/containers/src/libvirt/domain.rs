@@ -453,8 +453,9 @@ fn xml_contains(existing: &Tree, existing_id: Id, wanted: &Tree, id: Id) -> bool
     if is_size(id) {
         return bytes(existing, existing_id) == bytes(wanted, id);
     }
-    let same =
-        |(key, value): &(Name, String)| super::attribute(existing, existing_id, &key.local) == Some(value);
+    let same = |(key, value): &(Name, String)| {
+        super::attribute(existing, existing_id, &key.local) == Some(value)
+    };
     let wanted_children: Vec<Id> = wanted.nodes[id]
         .children
         .iter()
@@ -462,7 +463,8 @@ fn xml_contains(existing: &Tree, existing_id: Id, wanted: &Tree, id: Id) -> bool
         .filter(|child| wanted.name(*child).is_some())
         .collect();
     if !wanted.attributes(id).iter().all(same)
-        || wanted_children.is_empty() && existing.string(existing_id).trim() != wanted.string(id).trim()
+        || wanted_children.is_empty()
+            && existing.string(existing_id).trim() != wanted.string(id).trim()
     {
         return false;
     }

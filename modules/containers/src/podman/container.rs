@@ -175,7 +175,8 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
     };
     let wanted = desired_state(args, should_run);
     let differences = difference(args, &before, &wanted);
-    let must_create = matches!(before, Value::Null) || module_args.recreate || !differences.is_empty();
+    let must_create =
+        matches!(before, Value::Null) || module_args.recreate || !differences.is_empty();
     let mut steps = Vec::new();
     let mut replacement = None;
     if must_create {
@@ -200,17 +201,16 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
         };
         actions.push(format!("{word} {}", module_args.name));
     }
-    let replacement =
-        replacement.as_ref().zip(module_args.image.as_deref()).map(|((current_name, volumes), image)| {
-            Replacement {
-                args,
-                image,
-                current_name,
-                was_running: is_running,
-                should_run,
-                volumes: volumes.clone(),
-            }
-        });
+    let replacement = replacement.as_ref().zip(module_args.image.as_deref()).map(
+        |((current_name, volumes), image)| Replacement {
+            args,
+            image,
+            current_name,
+            was_running: is_running,
+            should_run,
+            volumes: volumes.clone(),
+        },
+    );
     if replacement.is_some() {
         // The replacement starts and stops the containers itself.
     } else if should_run && (must_create || !is_running) {
@@ -276,7 +276,8 @@ fn quadlet(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
     let mut options =
         vec![("name".to_string(), module_args.name.clone()), ("image".to_string(), image.clone())];
     options.extend(
-        module_args.env
+        module_args
+            .env
             .iter()
             .map(|(name, value)| ("env".to_string(), format!("{name}={}", env_value(value)))),
     );
@@ -286,8 +287,9 @@ fn quadlet(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
     options
         .extend((!words.is_empty()).then(|| ("command".to_string(), Command::new(words).line())));
     let level = module_args.log_level.iter().map(|level| format!("--log-level {level}"));
-    options
-        .extend(module_args.cmd_args.iter().cloned().chain(level).map(|word| ("global".to_string(), word)));
+    options.extend(
+        module_args.cmd_args.iter().cloned().chain(level).map(|word| ("global".to_string(), word)),
+    );
     let text = quadlet::text(&options, &module_args.quadlet_options);
     let quadlet_file = quadlet::QuadletFile {
         directory: module_args.quadlet_dir.as_deref(),
@@ -309,7 +311,8 @@ fn finish(args: &Args, host: &mut Host, actions: Vec<String>) -> Result<Outcome,
     let module_args = &args.own;
     let secret = Value::from(module_args.env.clone()).has_secret();
     let mark_if_secret = |value: Value| if secret { value.into_secret() } else { value };
-    let (planned, is_changed) = (!host.is_unchanged_by_plan(KIND, &module_args.name), !actions.is_empty());
+    let (planned, is_changed) =
+        (!host.is_unchanged_by_plan(KIND, &module_args.name), !actions.is_empty());
     let mut outcome = Outcome::new().with("actions", Value::from(actions));
     if !module_args.generate_systemd.is_empty() {
         let source = unit::Source {
@@ -356,8 +359,9 @@ fn absent(args: &Args, host: &mut Host, before: &Value) -> Result<Outcome, Modul
 pub(super) fn podman<S: Into<String>>(args: &Args, tail: impl IntoIterator<Item = S>) -> Command {
     let module_args = &args.own;
     let level = module_args.log_level.iter().map(|level| format!("--log-level={level}"));
-    let head =
-        std::iter::once(module_args.executable.clone()).chain(module_args.cmd_args.iter().cloned()).chain(level);
+    let head = std::iter::once(module_args.executable.clone())
+        .chain(module_args.cmd_args.iter().cloned())
+        .chain(level);
     Command::new(head.chain(["container".to_string()]).chain(tail.into_iter().map(Into::into)))
 }
 

@@ -167,11 +167,8 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
             false => {
                 Change::new(Action::Create, KIND, name.as_str()).field("state", Value::Null, word)
             }
-            true if containerfile_changed => Change::new(Action::Update, KIND, name.as_str()).field(
-                "built of",
-                "another file",
-                "this file",
-            ),
+            true if containerfile_changed => Change::new(Action::Update, KIND, name.as_str())
+                .field("built of", "another file", "this file"),
             true => Change::new(Action::Run, KIND, name.as_str()).field(
                 "state",
                 "present",
@@ -237,8 +234,9 @@ fn with_login(
 ) -> Result<(), ModuleError> {
     let mut options: Vec<String> =
         args.validate_certs.iter().map(|verify| format!("--tls-verify={verify}")).collect();
-    options
-        .extend(args.ca_cert_dir.iter().map(|directory| format!("--cert-dir={}", directory.display())));
+    options.extend(
+        args.ca_cert_dir.iter().map(|directory| format!("--cert-dir={}", directory.display())),
+    );
     let Some((user, password)) =
         args.username.as_ref().zip(args.password.as_ref()).filter(|_| host.is_live())
     else {

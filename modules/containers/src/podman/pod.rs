@@ -235,7 +235,8 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
     );
     let wanted = spec::parse(&create.argv);
     // A task that stops, kills or unpauses a pod must not recreate it.
-    let never_recreates = matches!(module_args.state, State::Stopped | State::Killed | State::Unpaused);
+    let never_recreates =
+        matches!(module_args.state, State::Stopped | State::Killed | State::Unpaused);
     let differing: Vec<(String, Value, Value)> = match before.as_map() {
         // The positional argument, which is parsed as `image`, is only another way to name a pod.
         Some(actual) if !args.options.is_empty() && !never_recreates => {
@@ -340,7 +341,8 @@ fn observe(args: &Args, host: &mut Host) -> Result<Value, ModuleError> {
         .map(str::to_string)
         .collect();
     let mut current_state = spec::parse(&words);
-    current_state.insert(Value::str("state"), Value::str(pod["State"].as_str().unwrap_or_default()));
+    current_state
+        .insert(Value::str("state"), Value::str(pod["State"].as_str().unwrap_or_default()));
     Ok(current_state.into())
 }
 
@@ -348,7 +350,8 @@ fn observe(args: &Args, host: &mut Host) -> Result<Value, ModuleError> {
 /// the task changed the pod.
 fn finish(args: &Args, is_changed: bool, host: &mut Host) -> Result<Outcome, ModuleError> {
     let module_args = &args.own;
-    let (planned, mut outcome) = (!host.is_unchanged_by_plan(KIND, &module_args.name), Outcome::new());
+    let (planned, mut outcome) =
+        (!host.is_unchanged_by_plan(KIND, &module_args.name), Outcome::new());
     if !module_args.generate_systemd.is_empty() {
         let source = unit::Source {
             program: &module_args.executable,

@@ -55,7 +55,11 @@ impl Replacement<'_> {
             ));
         }
         create_commands.extend(self.should_run.then(|| podman(self.args, ["start", name])));
-        [rename_old.into_iter().collect(), create_commands, vec![remove_command(self.args, &backup_name)]]
+        [
+            rename_old.into_iter().collect(),
+            create_commands,
+            vec![remove_command(self.args, &backup_name)],
+        ]
     }
 
     /// Returns the command lines of all phases, for `podman_actions`.

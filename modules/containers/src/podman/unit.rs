@@ -72,8 +72,9 @@ impl Source<'_> {
             return Ok(None);
         }
         let output = host.query(&command)?.require("Podman cannot generate the systemd units")?;
-        let json: serde_json::Value = serde_json::from_slice(&output.stdout)
-            .map_err(|e| ModuleError::failed(format!("the output of `podman generate systemd` is not JSON: {e}")))?;
+        let json: serde_json::Value = serde_json::from_slice(&output.stdout).map_err(|e| {
+            ModuleError::failed(format!("the output of `podman generate systemd` is not JSON: {e}"))
+        })?;
         let units = Value::from_json(&json).as_map().cloned().unwrap_or_default();
         for (name, text) in directory.iter().flat_map(|_| &units) {
             let file = directory

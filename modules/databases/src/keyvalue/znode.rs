@@ -215,9 +215,7 @@ fn parse_servers(hosts: &str) -> Result<Vec<(String, u16)>, ModuleError> {
         }
     });
     all.collect::<Option<Vec<_>>>().filter(|all| !all.is_empty()).ok_or_else(|| {
-        ModuleError::failed(format!(
-            "znode: {hosts:?} is not a comma-separated list of host:port"
-        ))
+        ModuleError::failed(format!("znode: {hosts:?} is not a comma-separated list of host:port"))
     })
 }
 

@@ -75,7 +75,8 @@ module! {
 
 fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
     let all_databases = args.name.iter().any(|name| name == "all");
-    if all_databases && (args.name.len() > 1 || !matches!(args.state, State::Dump | State::Import)) {
+    if all_databases && (args.name.len() > 1 || !matches!(args.state, State::Dump | State::Import))
+    {
         return Err(ModuleError::failed(
             "name=all may only be provided alone, and with state=dump or state=import",
         ));
@@ -290,7 +291,8 @@ fn run_dump_or_import(
     let description = format!("{operation} {} {}", args.name.join(" "), target.display());
     host.record_unpredictable(Change::new(Action::Run, "command", description));
     executed.push(program.join(" "));
-    let dump_path = args.chdir.as_ref().map_or(target.to_path_buf(), |directory| directory.join(target));
+    let dump_path =
+        args.chdir.as_ref().map_or(target.to_path_buf(), |directory| directory.join(target));
     let dump_path = if host.is_live() { host.resolve(&dump_path)? } else { dump_path };
     if host.is_live() && args.state == State::Import {
         // The server would not roll back the statements that ran before a truncated dump ends.

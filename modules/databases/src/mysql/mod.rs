@@ -126,8 +126,9 @@ impl Login {
             text += &format!("!include {}\n", config.display());
         }
         text += "[client]\n";
-        let mut set =
-            |name: &str, value: &str| text.push_str(&format!("{name}={}\n", quote_option_value(value)));
+        let mut set = |name: &str, value: &str| {
+            text.push_str(&format!("{name}={}\n", quote_option_value(value)))
+        };
         if let Some(user) = user {
             set("user", user);
         }

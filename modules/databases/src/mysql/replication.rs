@@ -225,7 +225,9 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
             let mut new_state = status.clone();
             for setting in &differing {
                 new_state.extend(
-                    setting.column.map(|column| (Value::str(column), Value::str(&setting.status_value))),
+                    setting
+                        .column
+                        .map(|column| (Value::str(column), Value::str(&setting.status_value))),
                 );
             }
             let display_name = args.primary_host.clone().unwrap_or_else(|| before.to_string());
@@ -376,7 +378,8 @@ fn password_from_master_info<'a>(info: &'a str, status: &Map) -> Option<&'a str>
     let matches_status = |column: &str, line: &str| {
         status.get(column).is_some_and(|value| value.to_string() == line)
     };
-    let same = matches_status("Master_Host", lines.next()?) && matches_status("Master_User", lines.next()?);
+    let same = matches_status("Master_Host", lines.next()?)
+        && matches_status("Master_User", lines.next()?);
     lines.next().filter(|_| same)
 }
 
@@ -417,7 +420,9 @@ fn settings_to_send<'a>(
     let is_current_password =
         |setting: &Setting| setting.name == "PASSWORD" && password == Some(&setting.status_value);
     let differs = |setting: &&Setting| {
-        setting.differs(status) && !is_current_password(setting) && !(is_running && setting.is_log_position())
+        setting.differs(status)
+            && !is_current_password(setting)
+            && !(is_running && setting.is_log_position())
     };
     let changed: Vec<&Setting> = settings.iter().filter(differs).collect();
     let is_new =

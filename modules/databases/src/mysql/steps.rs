@@ -260,9 +260,9 @@ fn statement_privilege(privilege: &str) -> String {
 /// Converts grants to a map from object to comma-separated privileges, for the diff.
 fn grants_value(grants: &Grants) -> Value {
     let all = grants.iter().filter(|(_, set)| !set.is_empty());
-    Value::map(
-        all.map(|(grant_target, set)| (grant_target, Value::from(set.iter().cloned().collect::<Vec<_>>().join(",")))),
-    )
+    Value::map(all.map(|(grant_target, set)| {
+        (grant_target, Value::from(set.iter().cloned().collect::<Vec<_>>().join(",")))
+    }))
 }
 
 /// Adds to `steps` the `ALTER USER … ATTRIBUTE` if the account's attributes differ. Fails on

@@ -271,9 +271,13 @@ fn converge_account(
             None => None,
         };
         *client = client.with_updated_login(&args.name, args.password.as_deref(), host)?;
-        let remaining_differences = super::steps::steps(args, &account_sql, after.as_ref(), client, host)?.fields;
+        let remaining_differences =
+            super::steps::steps(args, &account_sql, after.as_ref(), client, host)?.fields;
         // Skip the password, whose stored form only the plugin can verify.
-        match remaining_differences.iter().find(|(field, ..)| *field != "password" && *field != "attributes") {
+        match remaining_differences
+            .iter()
+            .find(|(field, ..)| *field != "password" && *field != "attributes")
+        {
             Some((field, actual, wanted)) => Err(Failure::new(format!(
                 "the account {name} did not converge: its {field} is {actual}, not {wanted}"
             ))

@@ -123,7 +123,9 @@ fn is_equivalent(a: &str, b: &str) -> bool {
         _ => None,
     };
     let numbers = a.parse::<f64>().ok().zip(b.parse::<f64>().ok());
-    a == b || parse_bool(a).is_some() && parse_bool(a) == parse_bool(b) || numbers.is_some_and(|(a, b)| a == b)
+    a == b
+        || parse_bool(a).is_some() && parse_bool(a) == parse_bool(b)
+        || numbers.is_some_and(|(a, b)| a == b)
 }
 
 #[cfg(test)]

@@ -48,7 +48,9 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
     let existing_roles = client.rows("SELECT rolname AS name FROM pg_catalog.pg_roles", host)?;
     let existing_roles: Vec<String> = existing_roles.iter().map(|row| text(row, "name")).collect();
     let mut outcome = Outcome::new();
-    let mut filter_existing = |names: &[String], host: &mut Host| -> Result<Vec<String>, ModuleError> {
+    let mut filter_existing = |names: &[String],
+                               host: &mut Host|
+     -> Result<Vec<String>, ModuleError> {
         let mut known = Vec::new();
         for name in names {
             let exists = host
@@ -64,7 +66,8 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
         }
         Ok(known)
     };
-    let (groups, members) = (filter_existing(&args.groups, host)?, filter_existing(&args.target_roles, host)?);
+    let (groups, members) =
+        (filter_existing(&args.groups, host)?, filter_existing(&args.target_roles, host)?);
     if members.is_empty() {
         return Ok(build_outcome(args, outcome, &groups, &members, &[], Vec::new()));
     }

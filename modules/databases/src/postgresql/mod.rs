@@ -180,7 +180,9 @@ impl Client {
                 .contains(&(name.as_str(), value.as_str()));
             match host.variable(name) {
                 Some(from_environment) if is_default => *value = from_environment,
-                Some(from_environment) if name == "PGOPTIONS" => *value = format!("{value} {from_environment}"),
+                Some(from_environment) if name == "PGOPTIONS" => {
+                    *value = format!("{value} {from_environment}")
+                }
                 _ => {}
             }
         }
@@ -313,7 +315,8 @@ pub(crate) fn revoke_membership_sql(
     let quoted_list = |names: &[String], quote_with: fn(&str) -> String| {
         names.iter().map(|name| quote_with(name)).collect::<Vec<_>>().join(", ")
     };
-    let simple_revoke = format!("REVOKE {} FROM {}", quoted_list(groups, identifier), quoted_list(members, role));
+    let simple_revoke =
+        format!("REVOKE {} FROM {}", quoted_list(groups, identifier), quoted_list(members, role));
     if client.version < 160_000 {
         return Ok(vec![simple_revoke]);
     }

@@ -381,11 +381,9 @@ impl PrivilegeTask<'_> {
         let all_in_schema = self.objects.iter().any(|name| name == "ALL_IN_SCHEMA");
         let (names, quoted_names, existing) = self.read_acls(host)?;
         let without_spaces = |name: &String| name.replace(' ', "");
-        if let Some(missing) = self
-            .objects
-            .iter()
-            .find(|o| !all_in_schema && !names.iter().any(|n| without_spaces(n) == without_spaces(o)))
-        {
+        if let Some(missing) = self.objects.iter().find(|o| {
+            !all_in_schema && !names.iter().any(|n| without_spaces(n) == without_spaces(o))
+        }) {
             return Err(host.defer_failure(Failure::new(format!(
                 "{} \"{missing}\" does not exist",
                 kind.word()
@@ -627,7 +625,10 @@ fn statements(
             let grant = grant.then(|| format!("GRANT {what} TO {roles}{grant_option_clause};"));
             grant
                 .into_iter()
-                .chain(revoke_grant_option.then(|| format!("REVOKE {option} FOR {what} FROM {roles};")))
+                .chain(
+                    revoke_grant_option
+                        .then(|| format!("REVOKE {option} FOR {what} FROM {roles};")),
+                )
                 .collect()
         }
     }

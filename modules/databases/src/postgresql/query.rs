@@ -436,7 +436,8 @@ fn is_read_only(query: &str) -> bool {
         (query.trim_start_matches(['(', ' ', '\n', '\t']).to_uppercase(), spaced_words(query));
     let word = upper.split(|c: char| !c.is_ascii_alphabetic()).next().unwrap_or_default();
     let is_single_statement = !query.trim().trim_end_matches(';').contains(';');
-    is_single_statement && matches!(word, "SELECT" | "SHOW" | "VALUES" | "TABLE")
+    is_single_statement
+        && matches!(word, "SELECT" | "SHOW" | "VALUES" | "TABLE")
         && !SIDE_EFFECT_KEYWORDS
             .iter()
             .any(|keyword| upper.contains(keyword) || words.contains(keyword))

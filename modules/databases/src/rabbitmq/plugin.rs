@@ -39,9 +39,9 @@ module! {
 
 fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
     let candidate_paths = match &args.prefix {
-        Some(prefix) => {
-            ["bin", "sbin"].map(|directory| format!("{prefix}/{directory}/rabbitmq-plugins")).to_vec()
-        }
+        Some(prefix) => ["bin", "sbin"]
+            .map(|directory| format!("{prefix}/{directory}/rabbitmq-plugins"))
+            .to_vec(),
         None => vec!["rabbitmq-plugins".to_string()],
     };
     let Some(program) = candidate_paths.into_iter().find(|program| host.has_program(program))
@@ -81,8 +81,10 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
         let argv =
             [program.as_str(), verb, &broker].into_iter().chain(names.iter().map(String::as_str));
         let old_state = if new_state == "enabled" { "disabled" } else { "enabled" };
-        let steps: Vec<_> =
-            names.iter().map(|name| (name.clone(), Value::str(old_state), Value::str(new_state))).collect();
+        let steps: Vec<_> = names
+            .iter()
+            .map(|name| (name.clone(), Value::str(old_state), Value::str(new_state)))
+            .collect();
         host.converge_together(
             (KIND, "state"),
             &steps,

@@ -303,7 +303,9 @@ fn permission_operations<'a>(
     }
     for (vhost, exchanges) in &wanted.topics {
         for (exchange, patterns) in exchanges {
-            if before.topics.get(vhost).and_then(|planned_state| planned_state.get(exchange)) != Some(patterns) {
+            if before.topics.get(vhost).and_then(|planned_state| planned_state.get(exchange))
+                != Some(patterns)
+            {
                 operations.push(Operation::SetTopicPermissions(vhost, name, exchange, patterns));
             }
         }

@@ -85,7 +85,10 @@ impl Accounts<'_> {
         };
         if let Some(directory) = file.parent().filter(|f| !f.exists()) {
             use std::os::unix::fs::DirBuilderExt;
-            std::fs::DirBuilder::new().mode(0o700).create(directory).map_err(|e| failed(directory, e))?;
+            std::fs::DirBuilder::new()
+                .mode(0o700)
+                .create(directory)
+                .map_err(|e| failed(directory, e))?;
             chown_to_user(directory, user)?;
         }
         let path = file.to_string_lossy().into_owned();

@@ -9,7 +9,8 @@ impl Accounts<'_> {
     /// Rejects a new account name that is invalid on every system. The system's tools report any
     /// further restrictions.
     pub(super) fn require_valid_name(&self, kind: &str, name: &str) -> Result<(), ModuleError> {
-        let is_forbidden = |c: char| c.is_whitespace() || c.is_control() || matches!(c, ':' | ',' | '/');
+        let is_forbidden =
+            |c: char| c.is_whitespace() || c.is_control() || matches!(c, ':' | ',' | '/');
         match name.is_empty() || name.starts_with('-') || name.contains(is_forbidden) {
             true => Err(ModuleError::failed(format!("`{name}` cannot be the name of a {kind}"))),
             false => Ok(()),
@@ -68,7 +69,8 @@ impl Accounts<'_> {
             .into_iter()
             .find(|group| group.name == name)
             .map(|group| group.members);
-        let has_other_members = members.is_some_and(|members| members.iter().any(|member| member != name));
+        let has_other_members =
+            members.is_some_and(|members| members.iter().any(|member| member != name));
         let is_primary =
             self.account_ids(USER, "gid")?.into_iter().any(|(_, gid)| Some(gid) == group.gid);
         if !has_other_members && !is_primary {

@@ -170,7 +170,11 @@ impl Accounts<'_> {
             self.user(name)?.ok_or_else(|| did_not_converge("user", name, &["state".into()]))?;
         let remaining: Vec<String> =
             self.differences(&user, desired)?.iter().map(|d| d.name.to_string()).collect();
-        if remaining.is_empty() { Ok(user) } else { Err(did_not_converge("user", name, &remaining)) }
+        if remaining.is_empty() {
+            Ok(user)
+        } else {
+            Err(did_not_converge("user", name, &remaining))
+        }
     }
 
     /// Applies the differences to an existing user with `usermod`, `chage` and `chpasswd`, or their

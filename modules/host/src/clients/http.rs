@@ -426,7 +426,12 @@ pub fn ask(request: &Request) -> Result<Response, HttpError> {
         .map(|(_, value)| value.as_str())
         .collect();
     let target = format!("/{}", first.url.splitn(4, '/').nth(3).unwrap_or_default());
-    match authentication::answer_challenge(&challenges, (&user, &password), &request.method, &target) {
+    match authentication::answer_challenge(
+        &challenges,
+        (&user, &password),
+        &request.method,
+        &target,
+    ) {
         Some(authorization) if !(request.eager_login && authorization.starts_with("Basic")) => {
             send(&Request { url: first.url.clone(), ..request.clone() }, Some(authorization))
         }
@@ -497,25 +502,26 @@ fn exchange(request: &Request) -> Result<Response, HttpError> {
     }
     let http_request = http_request.body(()).map_err(|e| e.to_string())?;
     let new_client = || PooledClient::new(request, proxy.clone(), target_connector.clone());
-    let (client, mut http_response) = connections::send_pooled(request, &http_request, pool.as_ref(), new_client)
-        .map_err(error_message)?;
+    let (client, mut http_response) =
+        connections::send_pooled(request, &http_request, pool.as_ref(), new_client)
+            .map_err(error_message)?;
     let headers = http_response
         .headers()
         .iter()
         .map(|(n, v)| (n.as_str().to_string(), String::from_utf8_lossy(v.as_bytes()).into_owned()));
     let mut response = Response {
         status: Some(http_response.status().as_u16()),
-        reason: client
-            .phrase
-            .recorded()
-            .unwrap_or_else(|| http_response.status().canonical_reason().unwrap_or_default().to_string()),
+        reason: client.phrase.recorded().unwrap_or_else(|| {
+            http_response.status().canonical_reason().unwrap_or_default().to_string()
+        }),
         url: request.url.clone(),
         headers: headers.collect(),
         body: LargeContent::default(),
     };
     let incomplete_read = |why: String| HttpError::Broken { url: request.url.clone(), why };
-    let body = LargeContent::read(http_response.body_mut().with_config().limit(request.limit).reader())
-        .map_err(|e| incomplete_read(error_message(e.into())))?;
+    let body =
+        LargeContent::read(http_response.body_mut().with_config().limit(request.limit).reader())
+            .map_err(|e| incomplete_read(error_message(e.into())))?;
     let is_gzipped = request.decompress
         && !body.is_empty()
         && response.header("content-encoding").is_some_and(|e| e.eq_ignore_ascii_case("gzip"));

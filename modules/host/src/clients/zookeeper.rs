@@ -225,7 +225,9 @@ impl Session {
         let result = self.send_request(1, path, |record| {
             record.buffer(data).int(1).int(31).text("world").text("anyone").int(0);
         });
-        result.map(|answer| answer.is_some()).map_err(|error| operation_error("create", path, &error))
+        result
+            .map(|answer| answer.is_some())
+            .map_err(|error| operation_error("create", path, &error))
     }
 
     /// Replaces a node's data.
@@ -233,9 +235,9 @@ impl Session {
         let result = self.send_request(5, path, |record| {
             record.buffer(data).int(-1);
         });
-        result.map_err(|error| operation_error("write", path, &error))?.map(|_| ()).ok_or_else(|| {
-            operation_error("write", path, &SessionError::Refused("it no longer exists"))
-        })
+        result.map_err(|error| operation_error("write", path, &error))?.map(|_| ()).ok_or_else(
+            || operation_error("write", path, &SessionError::Refused("it no longer exists")),
+        )
     }
 
     /// Removes a node and, if `recursive` is true, its descendants.

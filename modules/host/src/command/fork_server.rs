@@ -142,7 +142,8 @@ impl ForkedJob {
 
 /// Limits how long a read or write blocks, to the task's deadline at most.
 fn set_timeouts(socket: &UnixStream, context: &CommandContext<'_>) -> io::Result<()> {
-    let time_left = context.deadline.map(|deadline| deadline.saturating_duration_since(Instant::now()));
+    let time_left =
+        context.deadline.map(|deadline| deadline.saturating_duration_since(Instant::now()));
     let timeout = time_left.unwrap_or(REPLY_TIMEOUT).clamp(Duration::from_millis(1), REPLY_TIMEOUT);
     socket.set_read_timeout(Some(timeout))?;
     socket.set_write_timeout(Some(timeout))

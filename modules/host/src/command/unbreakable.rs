@@ -198,7 +198,8 @@ impl StartedProgram {
                 self.output_files.iter().for_each(OutputFile::close);
                 return Ok(status);
             }
-            let time_left = deadline.map(|deadline| deadline.saturating_duration_since(Instant::now()));
+            let time_left =
+                deadline.map(|deadline| deadline.saturating_duration_since(Instant::now()));
             if time_left.is_some_and(|time_left| time_left.is_zero()) {
                 return Ok(None);
             }

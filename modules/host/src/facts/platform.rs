@@ -537,7 +537,9 @@ fn command_line(text: &str, keep_repeats: bool) -> Map {
         let (key, value) =
             word.split_once('=').map_or((word, Value::Bool(true)), |(k, v)| (k, Value::str(v)));
         let value = match map.get(key) {
-            Some(Value::List(before)) if keep_repeats => Value::list(before.iter().cloned().chain([value])),
+            Some(Value::List(before)) if keep_repeats => {
+                Value::list(before.iter().cloned().chain([value]))
+            }
             Some(before) if keep_repeats => Value::list([before.clone(), value]),
             _ => value,
         };

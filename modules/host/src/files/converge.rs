@@ -92,7 +92,8 @@ impl Files<'_> {
         else {
             return Ok(());
         };
-        let fields: Vec<String> = remaining_step.change.fields.iter().map(|f| f.name.clone()).collect();
+        let fields: Vec<String> =
+            remaining_step.change.fields.iter().map(|f| f.name.clone()).collect();
         Err(Failure::new(format!("{} did not converge: after the change, {} still differs", path.display(), fields.join(", ")))
             .hint("does something else on the host change it, or does its file system not support owners and modes?")
             .into())

@@ -44,7 +44,9 @@ pub(super) fn failed(action: &str, path: &Path, error: &io::Error) -> ModuleErro
         }
         io::ErrorKind::PermissionDenied => "permission denied: does it need `become: true`?",
         io::ErrorKind::StorageFull => "the disk is full; the existing file is unchanged",
-        io::ErrorKind::QuotaExceeded => "the disk quota is exceeded; the existing file is unchanged",
+        io::ErrorKind::QuotaExceeded => {
+            "the disk quota is exceeded; the existing file is unchanged"
+        }
         io::ErrorKind::ReadOnlyFilesystem => "the file system is mounted read-only",
         io::ErrorKind::ResourceBusy => "the path is a mount point or is in use",
         io::ErrorKind::NotADirectory => "a part of the path is a file, not a directory",

@@ -70,7 +70,8 @@ fn parse(text: &str) -> Vec<Rule> {
         });
         // A port published on 127.0.0.1 is reachable only from this host.
         let is_external = option_value(&["-d"]).is_none_or(|address| !address.starts_with("127."));
-        let (Some(protocol), Some(ports)) = (option_value(&["-p"]), option_value(&["--dport", "--dports"]))
+        let (Some(protocol), Some(ports)) =
+            (option_value(&["-p"]), option_value(&["--dport", "--dports"]))
         else {
             continue;
         };

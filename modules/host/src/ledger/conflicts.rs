@@ -120,7 +120,8 @@ pub(super) fn run_conflict_warnings(
                 our_claims.may_conflict(task, id) && our_claims.declares(id, change)
             });
             warnings.extend(
-                conflicts.map(|(_, change)| conflict_warning(&change.kind, &change.name, other, task)),
+                conflicts
+                    .map(|(_, change)| conflict_warning(&change.kind, &change.name, other, task)),
             );
         }
     }

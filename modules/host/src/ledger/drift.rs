@@ -127,9 +127,11 @@ impl<'a> Checker<'a> {
                     && (!result.differences.is_empty() || self.has_missing_path(host, task)) => {}
             Check::Replay => match replay::differences(host, modules, task) {
                 None => result.unchecked = (!is_compared).then_some(NO_ARGUMENTS),
-                Some(Ok(changes)) => result
-                    .differences
-                    .extend(changes.into_iter().filter_map(|change| self.without_compared_fields(host, change))),
+                Some(Ok(changes)) => result.differences.extend(
+                    changes
+                        .into_iter()
+                        .filter_map(|change| self.without_compared_fields(host, change)),
+                ),
                 Some(Err(ModuleError::Unknown(why)))
                     if why == CONTENT_NOT_RECORDED || task.claims.is_empty() =>
                 {
@@ -192,7 +194,11 @@ impl<'a> Checker<'a> {
 
     /// Takes a change from planning a task again, and drops the fields that `compare_with_record`
     /// already checks. Returns `None` if nothing is left.
-    fn without_compared_fields(&self, host: &mut Host, mut change: Change) -> Option<(ResourceId, Change)> {
+    fn without_compared_fields(
+        &self,
+        host: &mut Host,
+        mut change: Change,
+    ) -> Option<(ResourceId, Change)> {
         if !is_path_kind(&change.kind) {
             return Some((ResourceId::named(&change.kind, &change.name), change));
         }

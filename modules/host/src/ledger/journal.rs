@@ -532,8 +532,9 @@ impl Log {
         let at = self.done.iter().position(|done| done.id == step.id)?;
         let (done, later) = (&self.done[at], &self.done[at + 1..]);
         let response = done.response(step)?;
-        let has_changed =
-            |path: &str| self.left.get(path).is_some_and(|fingerprint| *fingerprint != path_fingerprint(path));
+        let has_changed = |path: &str| {
+            self.left.get(path).is_some_and(|fingerprint| *fingerprint != path_fingerprint(path))
+        };
         let touched =
             done.resources.iter().any(|resource| is_path(resource) && has_changed(&resource.name));
         // The effect of a later command on a resource is unknown, so such resources are not checked
@@ -544,9 +545,12 @@ impl Log {
         let is_last = |resource: &&Resource| {
             !later.iter().any(|done| done.resources.iter().any(|other| other.is(resource)))
         };
-        let resources_to_recheck = done.resources.iter().filter(|resource| !is_path(resource)).filter(is_last);
         let resources_to_recheck =
-            resources_to_recheck.filter(|_| may_have_been_reset || !later.iter().any(|done| done.ran)).cloned().collect();
+            done.resources.iter().filter(|resource| !is_path(resource)).filter(is_last);
+        let resources_to_recheck = resources_to_recheck
+            .filter(|_| may_have_been_reset || !later.iter().any(|done| done.ran))
+            .cloned()
+            .collect();
         let earlier = Some(Earlier { finished: true, changed: done.changed, stands: done.stands });
         let finished = Finished {
             response: Response { earlier, ..response },
@@ -577,7 +581,8 @@ impl Log {
         let host_prefix = file_name.rfind('.').map_or(file_name, |end| &file_name[..=end]);
         for entry in fs::read_dir(directory)?.flatten() {
             let name = entry.file_name().to_string_lossy().into_owned();
-            if name == file_name || !name.starts_with(host_prefix) || name.contains(store::DAMAGED) {
+            if name == file_name || !name.starts_with(host_prefix) || name.contains(store::DAMAGED)
+            {
                 continue;
             }
             let mut log = Log::read(&entry.path());
@@ -621,10 +626,12 @@ impl Log {
         let host_of = |done: &&Done| {
             done.host.clone().or_else(|| Some(done.seen.as_ref()?.record.host.clone()))
         };
-        let (Some((claim, _)), Some(host)) = (&self.begun, unrecorded.iter().find_map(host_of)) else {
+        let (Some((claim, _)), Some(host)) = (&self.begun, unrecorded.iter().find_map(host_of))
+        else {
             return;
         };
-        let count = |predicate: fn(&Done) -> bool| unrecorded.iter().filter(|done| predicate(done)).count();
+        let count =
+            |predicate: fn(&Done) -> bool| unrecorded.iter().filter(|done| predicate(done)).count();
         let (ok, changed, failed) =
             (count(|done| !done.failed), count(|done| done.changed), count(|done| done.failed));
         let hosts = vec![HostRun { host, ok, changed, failed, ..HostRun::default() }];

@@ -260,7 +260,8 @@ impl Ledger {
         if claimants.is_empty() {
             return Vec::new();
         }
-        let other_deployments = self.deployments.iter().filter(|other| !std::ptr::eq(*other, deployment));
+        let other_deployments =
+            self.deployments.iter().filter(|other| !std::ptr::eq(*other, deployment));
         let mut search = Search {
             ledger: self,
             run,
@@ -409,8 +410,9 @@ impl Search<'_> {
                 return Some(Retention::temporary(format!("{other} declares it too")));
             }
         }
-        let cannot_undo =
-            || Some(Retention::permanent(format!("prune cannot undo the module `{}`", task.module)));
+        let cannot_undo = || {
+            Some(Retention::permanent(format!("prune cannot undo the module `{}`", task.module)))
+        };
         match entry.origin {
             _ if matches!(entry.kind.as_str(), "unit" | "service") => {
                 return Some(Retention::permanent(
@@ -422,7 +424,11 @@ impl Search<'_> {
                     "the record from an earlier release does not prove that this project created it",
                 ));
             }
-            Origin::Existing => return Some(Retention::permanent("it already existed before this project managed it")),
+            Origin::Existing => {
+                return Some(Retention::permanent(
+                    "it already existed before this project managed it",
+                ));
+            }
             Origin::Replaced => {
                 return Some(Retention::permanent("it replaced a line that already existed"));
             }
@@ -433,10 +439,9 @@ impl Search<'_> {
             "user" | "group" | CRONTAB => None,
             "package" if traits.installs_packages => package_retention(host, entry, task),
             _ if id.is_named() && traits.prune_argument.is_none() => cannot_undo(),
-            _ if id.is_named() => task
-                .args
-                .is_none()
-                .then(|| Retention::permanent("its arguments are secret, so they were not recorded")),
+            _ if id.is_named() => task.args.is_none().then(|| {
+                Retention::permanent("its arguments are secret, so they were not recorded")
+            }),
             _ if id.is_path() && entry.removal == Removal::Never => cannot_undo(),
             _ if self.link_targets.contains(id) => {
                 Some(Retention::temporary("a declared path depends on it through a symlink"))
@@ -508,9 +513,7 @@ fn package_retention(host: &mut Host, entry: &Entry, task: &TaskRecord) -> Optio
     }
     let ambiguous = host.packages().of_unclear_architecture(task.version1_resources.as_deref()?);
     let is_ambiguous = ambiguous.iter().any(|resource| resource.name == entry.name);
-    is_ambiguous.then(|| {
-        Retention::permanent("the ledger does not record its architecture")
-    })
+    is_ambiguous.then(|| Retention::permanent("the ledger does not record its architecture"))
 }
 
 /// Returns the name to remove a resource by: the name in its task, unless that now resolves

@@ -58,7 +58,8 @@ pub fn undeclared(user: &str, run: &Run, seen: Vec<Seen>) -> Undeclared {
         .flat_map(|task| &task.resources)
         .filter(|resource| !resource.absent)
         .count();
-    let (known, names) = (ledger.tasks.iter().filter(belongs_to_run).count(), ledger.known_as(run, &seen));
+    let (known, names) =
+        (ledger.tasks.iter().filter(belongs_to_run).count(), ledger.known_as(run, &seen));
     let (tasks, others) = ledger.clone().undeclared(run, seen);
     let (doubtful, tasks): (Vec<Task>, Vec<Task>) =
         tasks.into_iter().partition(|task| ledger.is_doubtful(run, task));

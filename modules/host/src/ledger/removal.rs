@@ -167,7 +167,9 @@ fn prepare_inverse(
     let Some((mut args, (name, value))) =
         orphan.record.arguments().zip((modules.traits)(module).prune_argument)
     else {
-        return Step::Keep(Retention::permanent(format!("prune cannot undo the module `{module}`")));
+        return Step::Keep(Retention::permanent(format!(
+            "prune cannot undo the module `{module}`"
+        )));
     };
     args.insert(name.into(), value.into());
     if module == "firewall" {
@@ -213,8 +215,10 @@ fn prepare_packages(
         let Some(&first) = selection.first() else { continue };
         let names: Vec<&str> =
             selection.iter().map(|at| orphans[*at].change_name.as_str()).collect();
-        let (record, args) =
-            (&orphans[first].record, removal_arguments(Value::list(names.iter().copied().map(Value::str))));
+        let (record, args) = (
+            &orphans[first].record,
+            removal_arguments(Value::list(names.iter().copied().map(Value::str))),
+        );
         let is_selected = |change: &Change, all: &[Change]| {
             // Format 1 recorded `name` for `name:i386`. apt resolves it to that if the host has no
             // package of its own by that name.
@@ -351,9 +355,13 @@ fn remove_path(
         return Ok(Some(Retention::temporary(reason)));
     }
     let path_as_written = display_path(host, orphan, path);
-    let is_from_unit_module = orphan.record.module == "systemd_unit" && orphan.record.args.is_some();
+    let is_from_unit_module =
+        orphan.record.module == "systemd_unit" && orphan.record.args.is_some();
     let unit = unit_name(path).filter(|_| orphan.entry.kind != "directory" && host.runs_systemd());
-    match (orphan.record.arguments().filter(|_| is_from_unit_module && !orphan.is_unit_declared), unit) {
+    match (
+        orphan.record.arguments().filter(|_| is_from_unit_module && !orphan.is_unit_declared),
+        unit,
+    ) {
         (Some(mut args), _) => {
             args.insert("state".into(), "absent".into());
             (modules.run)(host, "systemd_unit", &args)?;

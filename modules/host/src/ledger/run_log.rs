@@ -43,7 +43,12 @@ impl RunLog {
 
     /// Adds what other agents of this user have declared in the same run. The journal has the true
     /// order.
-    fn add_declarations_of_other_agents(&mut self, steps: &mut Steps, run: &Run, has_siblings: bool) {
+    fn add_declarations_of_other_agents(
+        &mut self,
+        steps: &mut Steps,
+        run: &Run,
+        has_siblings: bool,
+    ) {
         let mut all =
             if self.is_closed { Vec::new() } else { steps.shared_declarations(run, has_siblings) };
         if !all.is_empty() {
@@ -144,7 +149,8 @@ impl RunLog {
                 .chain(&host_run.formerly)
                 .any(|n| n.project == other.project && n.host == other.host)
         };
-        inspection.managed = ledger.deployments.iter().filter(belongs_to_run).map(count_resources).sum();
+        inspection.managed =
+            ledger.deployments.iter().filter(belongs_to_run).map(count_resources).sum();
         for deployment in
             ledger.deployments.iter().filter(|candidate| !candidate.resources.is_empty())
         {
@@ -453,7 +459,8 @@ impl Ledger {
     }
 
     fn undo_history(&self, host: &mut Host, owner: &Name) -> UndoHistory {
-        let project_runs = self.runs.iter().filter(|recorded| recorded.run.project == owner.project);
+        let project_runs =
+            self.runs.iter().filter(|recorded| recorded.run.project == owner.project);
         let recorded = project_runs.filter_map(|RecordedRun { run, is_undo, .. }| {
             let host_run = run.hosts.iter().find(|host_run| host_run.host == owner.host)?;
             Some(LedgerRun {
@@ -518,8 +525,11 @@ impl Ledger {
             let positions = positions_by_task(deployment, &positions);
             let is_this_deployment =
                 |name: &Name| name.project == deployment.project && name.host == deployment.host;
-            let handled_orphans =
-                handled_orphans.iter().filter(|(name, _)| is_this_deployment(name)).map(|(_, id)| id.clone()).collect();
+            let handled_orphans = handled_orphans
+                .iter()
+                .filter(|(name, _)| is_this_deployment(name))
+                .map(|(_, id)| id.clone())
+                .collect();
             deployment.forget(&handled_orphans);
             let is_complete = run
                 .hosts

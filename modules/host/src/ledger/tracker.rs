@@ -163,7 +163,13 @@ impl TrackedTask {
     }
 
     /// Returns the task's record of a path, adding it on first use. `name` is the path as written.
-    fn path_finding(&mut self, resolved_path: &Path, kind: &str, name: &Path, existed: bool) -> &mut Finding {
+    fn path_finding(
+        &mut self,
+        resolved_path: &Path,
+        kind: &str,
+        name: &Path,
+        existed: bool,
+    ) -> &mut Finding {
         let id = ResourceId::of_path(resolved_path);
         let is_live = self.is_live;
         self.findings.entry(id.clone()).or_insert_with(|| {
@@ -270,8 +276,11 @@ impl TrackedTask {
                 .then_some(declaration);
         }
         declaration.add_unlocated_edits(args);
-        declaration.task.check =
-            if is_repeatable { Check::Replay } else { declaration.drift_check_method(traits, args) };
+        declaration.task.check = if is_repeatable {
+            Check::Replay
+        } else {
+            declaration.drift_check_method(traits, args)
+        };
         declaration.task.location = ["path", "dest"]
             .iter()
             .find_map(|name| args.get(*name))

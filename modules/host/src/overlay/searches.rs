@@ -50,9 +50,9 @@ impl Host {
             return search(self);
         }
         let entry_counts = self.overlay.entry_counts();
-        self.overlay
-            .searches
-            .retain(|cached| cached.entry_counts == entry_counts && cached.cached_at.elapsed() < QUERY_CACHE_TTL);
+        self.overlay.searches.retain(|cached| {
+            cached.entry_counts == entry_counts && cached.cached_at.elapsed() < QUERY_CACHE_TTL
+        });
         if let Some(cached) =
             self.overlay.searches.iter().find(|cached| cached.cache_key == cache_key).cloned()
         {

@@ -159,7 +159,11 @@ impl Packages<'_> {
     /// Returns true if a package or capability is installed, or would be by this plan. Groups,
     /// `.rpm` files and version comparisons that are not in the plan are treated as missing, so
     /// that dnf resolves them.
-    pub(super) fn is_rpm_installed(&mut self, name: &str, options: &DnfOptions) -> Result<bool, ModuleError> {
+    pub(super) fn is_rpm_installed(
+        &mut self,
+        name: &str,
+        options: &DnfOptions,
+    ) -> Result<bool, ModuleError> {
         // In rpm, a bare name matches a package of any architecture.
         if FOREIGN_ARCHITECTURES
             .iter()

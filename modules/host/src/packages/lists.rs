@@ -129,12 +129,16 @@ impl Packages<'_> {
     /// it on first use. `None` if the host's own cache is to be used.
     pub(super) fn private_dnf_metadata(&mut self) -> Result<Option<PathBuf>, ModuleError> {
         self.private_lists_directory(|host, directory| {
-            let set = |name: &str, directory: &Path| format!("--setopt={name}={}", directory.display());
+            let set =
+                |name: &str, directory: &Path| format!("--setopt={name}={}", directory.display());
             let argv =
                 ["timeout".into(), FETCH_TIMEOUT_SECS.to_string(), "dnf".into(), "-q".into()]
                     .into_iter();
-            let argv =
-                argv.chain([set("cachedir", directory), set("logdir", directory), "makecache".into()]);
+            let argv = argv.chain([
+                set("cachedir", directory),
+                set("logdir", directory),
+                "makecache".into(),
+            ]);
             Ok(host
                 .query(&Command { environment: untranslated_locale(), ..Command::new(argv) })?
                 .success())

@@ -228,7 +228,9 @@ impl Packages<'_> {
             }
             let description = format!("the package {}", step.name);
             self.host.overlay().mark_rewritten_files_unknown(name, &description);
-            self.host.overlay().add_possible_creator(description, PossibleEffects::Package(package));
+            self.host
+                .overlay()
+                .add_possible_creator(description, PossibleEffects::Package(package));
         }
         let lists_may_change = !self.host.is_live() && self.has_planned_list_update();
         let preferences_may_change = !self.host.is_live() && self.has_planned_preference_change();

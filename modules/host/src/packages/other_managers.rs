@@ -71,8 +71,9 @@ impl Packages<'_> {
         let (pending, steps): (Vec<String>, Vec<Step>) = steps.into_iter().unzip();
         self.require_reviewed(&steps)?;
         self.record(&steps);
-        let Some(output) =
-            self.host.perform(&program.command(program.subcommand_args(wanted, &pending)).whole())?
+        let Some(output) = self
+            .host
+            .perform(&program.command(program.subcommand_args(wanted, &pending)).whole())?
         else {
             return Ok(None);
         };
@@ -84,7 +85,11 @@ impl Packages<'_> {
             .into_iter()
             .filter(|n| installed_after.contains_key(n) == (wanted == Wanted::Absent))
             .collect();
-        if unconverged.is_empty() { Ok(Some(output)) } else { Err(did_not_converge(&unconverged, wanted)) }
+        if unconverged.is_empty() {
+            Ok(Some(output))
+        } else {
+            Err(did_not_converge(&unconverged, wanted))
+        }
     }
 
     /// Upgrades all installed packages with a manager other than apt.

@@ -299,7 +299,8 @@ impl Host {
 }
 
 fn no_job(id: &str) -> ModuleError {
-    let failure = Failure::new("could not find job")
-        .hint("was it started by another user or on another host, or removed with `mode: cleanup`?");
+    let failure = Failure::new("could not find job").hint(
+        "was it started by another user or on another host, or removed with `mode: cleanup`?",
+    );
     failure.with("ansible_job_id", id).with("started", true).with("finished", true).into()
 }

@@ -241,7 +241,9 @@ pub fn predict_for_task(module: &str, args: &Map) -> CommandEffects {
                 .map(|words| words.iter().map(|word| word.reveal().to_string()).collect());
             words
                 .or_else(|| crate::processes::shell_words::split(&command_line()).ok())
-                .map_or_else(CommandEffects::anything, |words| predict_for_command(&words, &working_dir))
+                .map_or_else(CommandEffects::anything, |words| {
+                    predict_for_command(&words, &working_dir)
+                })
         }
         _ => CommandEffects::anything(),
     }
@@ -300,8 +302,11 @@ pub fn predict_for_command(words: &[String], working_dir: &Path) -> CommandEffec
             // The last argument is the destination, unless an option specifies it.
             let writes_last_argument =
                 matches!(name, "cp" | "ln" | "mv") && !has_any(rest, "-t, --target-directory");
-            let written_paths =
-                if writes_last_argument { rest.last().map_or(&[][..], std::slice::from_ref) } else { rest };
+            let written_paths = if writes_last_argument {
+                rest.last().map_or(&[][..], std::slice::from_ref)
+            } else {
+                rest
+            };
             for word in written_paths.iter().filter(|word| !word.contains("://")) {
                 // Handles `-o/x`, `--output=/x`, `of=/x` and `-C /x`.
                 let value = word.split_once('=').map_or(*word, |(_, value)| value);
@@ -360,7 +365,9 @@ fn is_read_only(words: &[String]) -> bool {
 /// `options_with_value` lists those that take a value.
 fn wrapped_command(words: &[&str], options_with_value: &str) -> Vec<String> {
     let mut remaining = words;
-    while let Some((word, after)) = remaining.split_first().filter(|(word, _)| word.starts_with('-')) {
+    while let Some((word, after)) =
+        remaining.split_first().filter(|(word, _)| word.starts_with('-'))
+    {
         remaining = if list_contains(options_with_value, word) {
             after.get(1..).unwrap_or_default()
         } else {

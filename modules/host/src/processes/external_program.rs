@@ -83,7 +83,8 @@ impl Host {
         }
         self.require_approval()?;
         let directory = PrivateFolder::for_programs()?;
-        let (file, arguments) = (directory.path().join("program"), directory.path().join("arguments"));
+        let (file, arguments) =
+            (directory.path().join("program"), directory.path().join("arguments"));
         write_program(&file, program.source)?;
         write_program(&arguments, program.arguments)?;
         let shown = |path: &Path| path.to_string_lossy().into_owned();

@@ -167,7 +167,8 @@ fn answer_prompts(
         match output_chunks.recv_timeout(Duration::from_millis(50)) {
             Ok(bytes) => {
                 pending.extend_from_slice(&bytes);
-                let remaining_bytes = super::command::MAX_OUTPUT_BYTES.saturating_sub(transcript.len());
+                let remaining_bytes =
+                    super::command::MAX_OUTPUT_BYTES.saturating_sub(transcript.len());
                 transcript.extend_from_slice(&bytes[..bytes.len().min(remaining_bytes)]);
                 let excess = pending.len().saturating_sub(4 * SEARCH_WINDOW_BYTES);
                 pending.drain(..excess);

@@ -32,7 +32,8 @@ impl Host {
         let is_same = |entry: &&CachedQuery| {
             entry.command == *command && entry.environment == self.programs.environment
         };
-        if let Some(cached) = self.memory.query_outputs.iter().find(is_same).filter(|_| uses_cache) {
+        if let Some(cached) = self.memory.query_outputs.iter().find(is_same).filter(|_| uses_cache)
+        {
             return Ok(cached.output.clone());
         }
         let output = self.run(command)?;
@@ -52,7 +53,8 @@ impl Host {
     /// an earlier task has yet to create the working directory.
     fn run(&mut self, command: &Command) -> Result<Output, ModuleError> {
         self.require_program(command)?;
-        if let Some(directory) = command.cwd.as_ref().filter(|directory| !self.live && !directory.is_dir())
+        if let Some(directory) =
+            command.cwd.as_ref().filter(|directory| !self.live && !directory.is_dir())
             && self.files().stat_followed(directory)?.is_some()
         {
             return Err(ModuleError::Unknown(format!(
@@ -100,9 +102,10 @@ impl Host {
         };
         let is_directory = |stat: Stat| stat.kind == FileKind::Directory;
         let lacks_directory = match &command.cwd {
-            Some(directory) => {
-                self.files().stat_followed(directory).is_ok_and(|found| !found.is_some_and(is_directory))
-            }
+            Some(directory) => self
+                .files()
+                .stat_followed(directory)
+                .is_ok_and(|found| !found.is_some_and(is_directory)),
             None => false,
         };
         if !lacks_directory && !self.lacks_program(program, command.cwd.as_deref()) {
@@ -127,9 +130,9 @@ impl Host {
             self.variable("PATH").unwrap_or_default().split(':').map(PathBuf::from).collect();
         !self.has_program(program)
             && self.pending_creator(HostObject::Program(program)).is_none()
-            && directories
-                .iter()
-                .all(|directory| matches!(self.files().stat_followed(&directory.join(program)), Ok(None)))
+            && directories.iter().all(|directory| {
+                matches!(self.files().stat_followed(&directory.join(program)), Ok(None))
+            })
     }
 
     /// Records in the overlay what a command that the plan does not run may create, so that later

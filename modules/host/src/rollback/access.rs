@@ -290,7 +290,9 @@ fn write_rollback(directory: &Path, steps: &[RollbackStep], backups: &Path) -> s
 /// informed of. With `once`, the notice is not repeated.
 pub fn report_rollbacks(once: bool) {
     let Some(timers_directory) = store::state_file_path("guards") else { return };
-    for directory in fs::read_dir(&timers_directory).into_iter().flatten().flatten().map(|entry| entry.path()) {
+    for directory in
+        fs::read_dir(&timers_directory).into_iter().flatten().flatten().map(|entry| entry.path())
+    {
         if directory.join(LOCKOUT_BACKUP_MARKER).exists()
             && directory.join("over").exists()
             && !directory.join(REPORTED).exists()
@@ -440,7 +442,8 @@ pub fn handle_lost_session() {
     let Some(id) = GUARDED_RUN.get() else { return };
     for lockout in Lockout::ALL {
         let id = lockout.rollback_id(id);
-        let Some(directory) = pending_rollback(&id).filter(|directory| !directory.join("begun").exists())
+        let Some(directory) =
+            pending_rollback(&id).filter(|directory| !directory.join("begun").exists())
         else {
             continue;
         };

@@ -232,7 +232,8 @@ impl Entry {
         number: usize,
     ) -> Result<String, ModuleError> {
         let ([uid, gid, mode], name) = (self.owner, quoted(name));
-        let set_owner_and_mode = |name: &str| format!("chown {uid}:{gid} -- {name}; chmod {mode:o} -- {name}");
+        let set_owner_and_mode =
+            |name: &str| format!("chown {uid}:{gid} -- {name}; chmod {mode:o} -- {name}");
         let Some(content) = &self.content else {
             let mkdir =
                 if self.is_folder { format!("mkdir -p -- {name}; ") } else { String::new() };

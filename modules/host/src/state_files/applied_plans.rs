@@ -37,27 +37,28 @@ pub fn claim_plan(plan: &str, run: &str, when: &str, by: &str) -> Result<Option<
     let file =
         store::state_file_path("plans.json").ok_or("there is no home directory to write to")?;
     let mut earlier = None;
-    let write = |plans: &mut Vec<AppliedPlan>| match plans.iter().find(|applied| applied.plan == plan) {
-        Some(applied) if applied.run == run => {}
-        Some(applied) => {
-            earlier = Some(if applied.by.is_empty() {
-                applied.when.clone()
-            } else {
-                format!("{} by {}", applied.when, applied.by)
-            })
-        }
-        None => {
-            plans.push(AppliedPlan {
-                plan: plan.into(),
-                run: run.into(),
-                when: when.into(),
-                by: by.into(),
-                whole: false,
-            });
-            let excess = plans.len().saturating_sub(MAX_PLANS);
-            plans.drain(..excess);
-        }
-    };
+    let write =
+        |plans: &mut Vec<AppliedPlan>| match plans.iter().find(|applied| applied.plan == plan) {
+            Some(applied) if applied.run == run => {}
+            Some(applied) => {
+                earlier = Some(if applied.by.is_empty() {
+                    applied.when.clone()
+                } else {
+                    format!("{} by {}", applied.when, applied.by)
+                })
+            }
+            None => {
+                plans.push(AppliedPlan {
+                    plan: plan.into(),
+                    run: run.into(),
+                    when: when.into(),
+                    by: by.into(),
+                    whole: false,
+                });
+                let excess = plans.len().saturating_sub(MAX_PLANS);
+                plans.drain(..excess);
+            }
+        };
     store::change(&file, write, Vec::is_empty)?;
     Ok(earlier)
 }
@@ -81,7 +82,8 @@ pub fn find(plan: &str) -> Result<Option<PlanUse>, String> {
 pub fn finish(plan: &str) -> Result<(), String> {
     let Some(file) = store::state_file_path("plans.json") else { return Ok(()) };
     let write = |plans: &mut Vec<AppliedPlan>| {
-        plans.iter_mut()
+        plans
+            .iter_mut()
             .filter(|applied| applied.plan == plan)
             .for_each(|applied| applied.whole = true)
     };

@@ -81,7 +81,8 @@ pub(crate) fn register_temp_file(path: &Path) -> TempFileRegistration {
         return TempFileRegistration::default();
     };
     let Ok(path) = std::path::absolute(path) else { return TempFileRegistration::default() };
-    let link = directory.join(format!("{}-{}", process_tag(), COUNT.fetch_add(1, Ordering::Relaxed)));
+    let link =
+        directory.join(format!("{}-{}", process_tag(), COUNT.fetch_add(1, Ordering::Relaxed)));
     let create_link = || std::os::unix::fs::symlink(&path, &link);
     // If the link cannot be created, the file is left behind only if this process is killed.
     let created =
@@ -122,8 +123,11 @@ pub fn clear() {
         remove_leftovers_in(&directory);
     }
     let user = rustix::process::geteuid().as_raw();
-    for entry in
-        temp_directories().iter().filter_map(|directory| fs::read_dir(directory).ok()).flatten().flatten()
+    for entry in temp_directories()
+        .iter()
+        .filter_map(|directory| fs::read_dir(directory).ok())
+        .flatten()
+        .flatten()
     {
         let name = entry.file_name().to_string_lossy().into_owned();
         let Some(name) =

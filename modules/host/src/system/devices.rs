@@ -150,7 +150,8 @@ impl Host {
 
     /// Returns true if two names refer to the same device.
     pub(crate) fn is_same_device(&mut self, first: &str, second: &str) -> bool {
-        first == second || self.device(first).is_some_and(|device| self.device(second) == Some(device))
+        first == second
+            || self.device(first).is_some_and(|device| self.device(second) == Some(device))
     }
 
     /// Returns the path with the kernel's name for a block device, if that path refers to the same
@@ -217,7 +218,8 @@ impl Host {
     /// # Errors
     /// The signatures cannot be read. The device must not be written to in that case.
     pub fn signatures(&mut self, device: &str) -> Result<Vec<String>, ModuleError> {
-        let overlay_key = Device::at(Path::new(device)).map_or_else(|| device.to_string(), Device::key);
+        let overlay_key =
+            Device::at(Path::new(device)).map_or_else(|| device.to_string(), Device::key);
         if let Some(planned) = self.planned_state(KIND, &overlay_key) {
             return Ok(planned
                 .as_list()
@@ -244,21 +246,24 @@ impl Host {
     /// Returns true if this plan has rewritten the device's signatures, as by making a new file
     /// system on it.
     pub(super) fn is_planned_empty(&mut self, device: &str) -> bool {
-        let overlay_key = Device::at(Path::new(device)).map_or_else(|| device.to_string(), Device::key);
+        let overlay_key =
+            Device::at(Path::new(device)).map_or_else(|| device.to_string(), Device::key);
         self.planned_state(KIND, &overlay_key).is_some()
     }
 
     /// Returns true if this plan has made a device an LVM physical volume, so LVM does not list it
     /// yet.
     pub fn is_planned_physical(&mut self, device: &str) -> bool {
-        let overlay_key = Device::at(Path::new(device)).map_or_else(|| device.to_string(), Device::key);
+        let overlay_key =
+            Device::at(Path::new(device)).map_or_else(|| device.to_string(), Device::key);
         self.planned_state(KIND, &overlay_key)
             .is_some_and(|planned| planned == Value::list([Value::str("LVM2_member")]))
     }
 
     /// Records in a plan's overlay the signatures that a device will have.
     pub fn plan_signatures(&mut self, device: &str, signatures: &[&str]) {
-        let overlay_key = Device::at(Path::new(device)).map_or_else(|| device.to_string(), Device::key);
+        let overlay_key =
+            Device::at(Path::new(device)).map_or_else(|| device.to_string(), Device::key);
         self.set_planned_state(
             KIND,
             &overlay_key,
@@ -374,7 +379,8 @@ impl Host {
         let directory = sysfs_directory(number);
         let path = fs::canonicalize(&directory).unwrap_or_else(|_| directory.clone());
         let name = path.file_name().unwrap_or_default().to_string_lossy().into_owned();
-        let subject = if is_whole_device { "it".to_string() } else { format!("its partition {name}") };
+        let subject =
+            if is_whole_device { "it".to_string() } else { format!("its partition {name}") };
         if let Some(usage) = self.direct_use(number, mounts) {
             return Some(format!("{subject} is {usage}"));
         }
@@ -388,13 +394,15 @@ impl Host {
                 mapper_name.map_or(holder, |name| name.trim_end().to_string())
             ));
         }
-        let partitions = fs::read_dir(&directory).into_iter().flatten().flatten().map(|entry| entry.path());
+        let partitions =
+            fs::read_dir(&directory).into_iter().flatten().flatten().map(|entry| entry.path());
         let partitions: Vec<u64> = partitions
             .filter(|path| path.join("partition").exists())
             .filter_map(|path| read_device_number(&path))
             .collect();
-        if let Some(found) =
-            partitions.into_iter().find_map(|part| self.describe_block_device_use(part, mounts, false))
+        if let Some(found) = partitions
+            .into_iter()
+            .find_map(|part| self.describe_block_device_use(part, mounts, false))
         {
             return Some(found);
         }
@@ -417,7 +425,9 @@ impl Host {
     /// unknown effects may prevent it.
     pub fn failure_or_unknown(&mut self, failure: Failure) -> ModuleError {
         match self.pending_creator(HostObject::Other) {
-            Some(why) => ModuleError::Unknown(format!("currently fails: {} ({why})", failure.message)),
+            Some(why) => {
+                ModuleError::Unknown(format!("currently fails: {} ({why})", failure.message))
+            }
             None => failure.into(),
         }
     }

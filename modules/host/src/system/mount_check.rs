@@ -38,9 +38,9 @@ impl Mounts<'_> {
         if NETWORK_FS_TYPES.contains(&mounted.fstype.as_str()) {
             return normalize(&mounted.source) != normalize(&line.source);
         }
-        let Some(point) = point
-            .filter(|point| device_parts(point.device).0 != 0 || mounted.source.starts_with("/dev/"))
-        else {
+        let Some(point) = point.filter(|point| {
+            device_parts(point.device).0 != 0 || mounted.source.starts_with("/dev/")
+        }) else {
             return false;
         };
         let mounted_device = match device_parts(point.device).0 {

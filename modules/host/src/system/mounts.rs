@@ -370,8 +370,9 @@ impl Mounts<'_> {
                 .hint("unmount it first with `state: unmounted`")
                 .into());
         }
-        let needs_remount =
-            current.is_some_and(|current| !mount_options::inactive_options(&current, &line.options).is_empty());
+        let needs_remount = current.is_some_and(|current| {
+            !mount_options::inactive_options(&current, &line.options).is_empty()
+        });
         self.mount(line, None, needs_remount)
     }
 

@@ -171,8 +171,8 @@ fn escape_command(text: &str) -> String {
                 || rest.starts_with("sudoedit")
                 || rest.starts_with("sha")
         };
-        let needs_escape =
-            matches!(character, '#' | ':') || character == ',' && !starts_command(&arguments[at + 1..]);
+        let needs_escape = matches!(character, '#' | ':')
+            || character == ',' && !starts_command(&arguments[at + 1..]);
         let is_escaped = arguments[..at].chars().rev().take_while(|c| *c == '\\').count() % 2 == 1;
         out.extend((needs_escape && !is_escaped).then_some('\\'));
         out.push(character);

@@ -296,7 +296,9 @@ fn add_return_values(args: &Args, base_outcome: Outcome, user: &User, existed: b
         if planned { Value::unknown(name) } else { id.into() }
     };
     let uid = id_or_unknown(user.planned, "uid", user.entry.uid);
-    outcome.with("uid", uid).with("group", id_or_unknown(user.planned_group, "group", user.entry.gid))
+    outcome
+        .with("uid", uid)
+        .with("group", id_or_unknown(user.planned_group, "group", user.entry.gid))
 }
 
 #[cfg(test)]

@@ -170,7 +170,14 @@ fn planned_fields(
             );
             let (comment, home, shell) =
                 (user.entry.comment.into(), user.entry.home.into(), user.entry.shell.into());
-            Value::list(["x".into(), id_or_unknown(uid, "uid"), id_or_unknown(gid, "gid"), comment, home, shell])
+            Value::list([
+                "x".into(),
+                id_or_unknown(uid, "uid"),
+                id_or_unknown(gid, "gid"),
+                comment,
+                home,
+                shell,
+            ])
         }),
         "shadow" => host.accounts().user(name)?.map(|_| unknown),
         "group" => host
@@ -184,9 +191,9 @@ fn planned_fields(
 /// Returns the fields of a group with the last one, its members, unknown.
 fn with_unknown_members(fields: &Value) -> Value {
     match fields.as_list().and_then(<[Value]>::split_last) {
-        Some((_, leading_fields)) => {
-            Value::list(leading_fields.iter().cloned().chain([Value::unknown("the members of a group")]))
-        }
+        Some((_, leading_fields)) => Value::list(
+            leading_fields.iter().cloned().chain([Value::unknown("the members of a group")]),
+        ),
         None => fields.clone(),
     }
 }

@@ -40,8 +40,11 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
     let supported_managers = [Manager::Apt, Manager::Rpm, Manager::Apk, Manager::Pacman];
     let mut requested_managers: Vec<Manager> = Vec::new();
     for manager in &args.manager {
-        let expanded: &[Manager] =
-            if *manager == Manager::Auto { &supported_managers } else { std::slice::from_ref(manager) };
+        let expanded: &[Manager] = if *manager == Manager::Auto {
+            &supported_managers
+        } else {
+            std::slice::from_ref(manager)
+        };
         requested_managers.extend(expanded);
     }
     let (mut found, mut found_manager): (Map, bool) = (Map::default(), false);
@@ -101,8 +104,10 @@ fn apply_planned_change(packages: &mut Map, name: &str, version: Value) {
         Some("version") if has_whole_version => (field, version.clone()),
         _ => (field.clone(), Value::unknown(format!("the {field} of the package {name}"))),
     };
-    packages
-        .insert(name.into(), Value::list([field_template.into_iter().map(field).collect::<Map>().into()]));
+    packages.insert(
+        name.into(),
+        Value::list([field_template.into_iter().map(field).collect::<Map>().into()]),
+    );
 }
 
 /// Lists the packages that a manager has installed; `None` if the manager is missing, unsupported

@@ -140,9 +140,7 @@ contract::module! {
 
 fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
     if args.src.is_some() && args.content.is_some() {
-        return Err(ModuleError::failed(
-            "`src` and `content` are mutually exclusive",
-        ));
+        return Err(ModuleError::failed("`src` and `content` are mutually exclusive"));
     }
     if let Some(listing) = &args.listing {
         return tree::copy_listing(args, host, listing);
@@ -353,7 +351,8 @@ fn copy_one_file(
     let desired = Desired { follow: false, ..file_attributes(args, source_mode) };
     let backup_path = host.edit(&dest, content, desired, args.backup, args.validate.as_deref())?;
     outcome = host.with_copy(outcome, backup_path);
-    let changes_content = |change: &Change| change.fields.iter().any(|field| field.name == "content");
+    let changes_content =
+        |change: &Change| change.fields.iter().any(|field| field.name == "content");
     if !host.changes().iter().any(changes_content) {
         outcome = outcome.with("path", dest.display().to_string());
     }

@@ -314,7 +314,8 @@ fn ensure_directory(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError
         host.untracked(|host| {
             set_attributes_recursively(host, &path, &attributes, args.follow, &mut BTreeSet::new())
         })?;
-        let attribute_labels = [args.owner.clone(), args.group.clone(), args.mode.as_ref().map(Mode::shown)];
+        let attribute_labels =
+            [args.owner.clone(), args.group.clone(), args.mode.as_ref().map(Mode::shown)];
         let attribute_labels: Vec<String> = attribute_labels.into_iter().flatten().collect();
         if !attribute_labels.is_empty() {
             host.plan_recursive_change(&path, &attribute_labels.join(" "))?;

@@ -1,6 +1,6 @@
 //! The `find` module: searches directories by name, type, age, size, content and mode.
 
-use crate::files::stat::{Algorithm, find_result_item, add_owner_names};
+use crate::files::stat::{Algorithm, add_owner_names, find_result_item};
 use host::Host;
 use host::files::encoding;
 use host::files::{FileKind, Mode, Stat};

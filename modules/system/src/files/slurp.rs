@@ -75,8 +75,8 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
     if !args.armor {
         let content = String::from_utf8(host.files().read(&args.src)?.unwrap_or_default());
         let hint = "omit `armor: false`, and decode `content` with `b64decode`";
-        let content = content
-            .map_err(|_| Failure::new(format!("{shown} is not valid UTF-8")).hint(hint))?;
+        let content =
+            content.map_err(|_| Failure::new(format!("{shown} is not valid UTF-8")).hint(hint))?;
         return Ok(Outcome::new()
             .with("source", shown)
             .with("encoding", "utf-8")

@@ -138,7 +138,11 @@ fn digest_or_unknown(digest: Result<Option<String>, ModuleError>) -> Result<Valu
 }
 
 /// Adds the owner's and group's names, if the host can resolve them.
-pub(crate) fn add_owner_names(host: &mut Host, stat: &Stat, found: &mut Map) -> Result<(), ModuleError> {
+pub(crate) fn add_owner_names(
+    host: &mut Host,
+    stat: &Stat,
+    found: &mut Map,
+) -> Result<(), ModuleError> {
     if let Some(name) = host.user_name(stat.uid)? {
         found.insert(Value::str("pw_name"), name.into());
     }

@@ -124,13 +124,14 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
         timeout: Some(Duration::from_secs(24 * 3600)),
         ..Command::new(argv)
     };
-    let dry_run_command = build_command(argv
-        .iter()
-        .take(1)
-        .cloned()
-        .chain(["--dry-run".to_string()])
-        .chain(argv.iter().skip(1).cloned())
-        .collect());
+    let dry_run_command = build_command(
+        argv.iter()
+            .take(1)
+            .cloned()
+            .chain(["--dry-run".to_string()])
+            .chain(argv.iter().skip(1).cloned())
+            .collect(),
+    );
     let dry_run_output = host.query(&dry_run_command)?;
     if !dry_run_output.success() {
         let failure = Failure::new(dry_run_output.errors().trim().to_string())
@@ -166,7 +167,9 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
     let command = build_command(argv);
     let outcome = Outcome::new().with("cmd", command.line()).with("rc", 0);
     if lines.is_empty() {
-        return Ok(outcome.with("msg", strip_markers(&dry_run_text)).with("stdout_lines", Value::list([])));
+        return Ok(outcome
+            .with("msg", strip_markers(&dry_run_text))
+            .with("stdout_lines", Value::list([])));
     }
     match host.perform(&command)? {
         Some(output) => {

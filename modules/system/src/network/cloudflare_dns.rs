@@ -185,8 +185,8 @@ fn converge_record(args: &Args, root: &str, host: &mut Host) -> Result<Outcome, 
     let (records, name) = (format!("/zones/{id}/dns_records"), full_name(args)?);
     let kind = args.kind.map(Type::word);
     let query = kind.map(|kind| format!("&type={kind}")).unwrap_or_default();
-    let existing_records =
-        client.get_items(&format!("{records}?per_page=100&name={}{query}", escaped(&name)), host)?;
+    let existing_records = client
+        .get_items(&format!("{records}?per_page=100&name={}{query}", escaped(&name)), host)?;
     let title = |record: &Json| {
         format!(
             "{} {name} {}",
@@ -215,7 +215,10 @@ fn converge_record(args: &Args, root: &str, host: &mut Host) -> Result<Outcome, 
                 .as_ref()
                 .is_none_or(|value| has_same_content(record, &desired_record(args, &name, value)))
         };
-        existing_records.iter().filter(has_requested_value).try_for_each(|record| remove(record, host))?;
+        existing_records
+            .iter()
+            .filter(has_requested_value)
+            .try_for_each(|record| remove(record, host))?;
         return Ok(Outcome::new());
     }
     let (Some(kind), Some(value)) = (args.kind, &args.value) else {

@@ -244,8 +244,9 @@ fn converge_rule(
         if args.state == State::Absent {
             // The rule may exist several times, and each call deletes one copy.
             let delete = command(args, program, &["-D", chain], rule);
-            let repeat_until_failure = ["sh", "-c", "\"$@\" || exit; while \"$@\" 2>/dev/null; do :; done", "sh"]
-                .map(str::to_owned);
+            let repeat_until_failure =
+                ["sh", "-c", "\"$@\" || exit; while \"$@\" 2>/dev/null; do :; done", "sh"]
+                    .map(str::to_owned);
             return vec![Command::new(repeat_until_failure.into_iter().chain(delete.argv))];
         }
         let words: Vec<&str> = match args.action {

@@ -214,7 +214,8 @@ fn set_up_or_down(
     }
     let state_name = |up: bool| if up { "up" } else { "down" };
     existing.insert("GENERAL.STATE".into(), if up { "activated".into() } else { String::new() });
-    let change = Change::new(Action::Update, KIND, name).field("state", state_name(is_up), state_name(up));
+    let change =
+        Change::new(Action::Update, KIND, name).field("state", state_name(is_up), state_name(up));
     host.perform_change(change, to_planned_state(&existing), |host| {
         host.run_unrecorded(&[nmcli(["con", state_name(up), "id", name])])
     })
@@ -413,7 +414,9 @@ fn desired_properties(args: &Args, existing: Option<&Properties>) -> Properties 
     ] {
         // Ignore settings for other types, since one task may serve several types.
         let applicable = map.iter().filter(|_| general.kind.is_none() || general.kind == kind);
-        properties.extend(applicable.map(|(key, value)| (format!("{prefix}.{key}"), format_value(value))));
+        properties.extend(
+            applicable.map(|(key, value)| (format!("{prefix}.{key}"), format_value(value))),
+        );
     }
     properties.extend(vpn_properties(&general.vpn));
     for (family, routes) in
@@ -427,7 +430,9 @@ fn desired_properties(args: &Args, existing: Option<&Properties>) -> Properties 
         }
         let defaults_to_no_ip =
             matches!(general.kind, Some(Kind::Dummy | Kind::Macvlan | Kind::Wireguard));
-        let method = if properties.get(&format!("{family}.addresses")).is_some_and(|text| !text.is_empty())
+        let method = if properties
+            .get(&format!("{family}.addresses"))
+            .is_some_and(|text| !text.is_empty())
         {
             Some("manual")
         } else {
@@ -455,8 +460,12 @@ fn vpn_properties(vpn: &Map) -> Properties {
     let (mut data, mut secrets, mut properties) = (Vec::new(), Vec::new(), Properties::new());
     for (key, value) in vpn {
         match key.to_string().as_str() {
-            "service-type" => drop(properties.insert("vpn.service-type".into(), format_value(value))),
-            "permissions" => drop(properties.insert("connection.permissions".into(), format_value(value))),
+            "service-type" => {
+                drop(properties.insert("vpn.service-type".into(), format_value(value)))
+            }
+            "permissions" => {
+                drop(properties.insert("connection.permissions".into(), format_value(value)))
+            }
             key @ ("password" | "ipsec-psk") => {
                 secrets.push(format!("{key}={}", format_value(value)))
             }
@@ -464,7 +473,8 @@ fn vpn_properties(vpn: &Map) -> Properties {
         }
     }
     properties.extend((!data.is_empty()).then(|| ("vpn.data".to_string(), data.join(","))));
-    properties.extend((!secrets.is_empty()).then(|| ("vpn.secrets".to_string(), secrets.join(","))));
+    properties
+        .extend((!secrets.is_empty()).then(|| ("vpn.secrets".to_string(), secrets.join(","))));
     properties
 }
 

@@ -175,9 +175,7 @@ fn source_label(args: &Args) -> &str {
 /// on the host.
 fn read_source(args: &Args, host: &mut Host) -> Result<LargeContent, ModuleError> {
     match (&args.blob, &args.url, &args.src) {
-        (_, Some(_), Some(_)) => {
-            Err(ModuleError::failed("`src` and `url` are mutually exclusive"))
-        }
+        (_, Some(_), Some(_)) => Err(ModuleError::failed("`src` and `url` are mutually exclusive")),
         (Some(hash), ..) => host.content(hash),
         (None, Some(url), None) => {
             let headers = args

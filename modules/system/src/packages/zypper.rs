@@ -99,7 +99,8 @@ pub(crate) fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleEr
     );
     // 102 and 103 mean that the machine or zypper needs a restart; 107 means that a package script
     // failed.
-    let success_codes = [102, 103].into_iter().chain(args.skip_post_errors.then_some(107)).collect();
+    let success_codes =
+        [102, 103].into_iter().chain(args.skip_post_errors.then_some(107)).collect();
     let program = Program {
         of_command: subcommand_options(args),
         done: success_codes,

@@ -132,7 +132,9 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
         };
         let setting = Setting { field: "subcommands", ..state_setting };
         if host
-            .converge_setting(setting, &to_sorted_list(&slaves), observe, |_| vec![install.clone()])?
+            .converge_setting(setting, &to_sorted_list(&slaves), observe, |_| {
+                vec![install.clone()]
+            })?
             .differed
         {
             messages.push(format!("Install alternative '{path}' for '{}'.", args.name));

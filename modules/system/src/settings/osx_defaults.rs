@@ -226,7 +226,8 @@ fn parse_array(text: &str) -> Vec<Value> {
         .lines()
         .map(|line| line.trim().trim_end_matches(','))
         .filter(|line| !matches!(*line, "(" | ")" | ""));
-    let unquote = |line: &str| match line.strip_prefix('"').and_then(|line| line.strip_suffix('"')) {
+    let unquote = |line: &str| match line.strip_prefix('"').and_then(|line| line.strip_suffix('"'))
+    {
         Some(quoted) => Value::from(quoted.replace("\\\"", "\"").replace("\\\\", "\\")),
         None => Value::str(line),
     };

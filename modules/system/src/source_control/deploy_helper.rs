@@ -204,7 +204,9 @@ fn clean_releases(
         }
     }
     // Break ties by name, which is often a timestamp.
-    old.sort_by(|(left_time, left_path), (right_time, right_path)| right_time.total_cmp(left_time).then_with(|| right_path.cmp(left_path)));
+    old.sort_by(|(left_time, left_path), (right_time, right_path)| {
+        right_time.total_cmp(left_time).then_with(|| right_path.cmp(left_path))
+    });
     let keep = usize::try_from(args.keep_releases).unwrap_or(usize::MAX);
     old.into_iter().skip(keep).try_for_each(|(_, release)| remove(&release, host))
 }

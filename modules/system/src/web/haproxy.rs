@@ -116,8 +116,10 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
 /// Sends one command line to HAProxy's admin socket and returns the reply.
 fn send_command(args: &Args, line: &str, host: &mut Host) -> Result<String, ModuleError> {
     host.query_socket(&args.socket, line, TIMEOUT).map_err(|reason| {
-        let failure =
-            Failure::new(format!("HAProxy is not responding on {}: {reason}", args.socket.display()));
+        let failure = Failure::new(format!(
+            "HAProxy is not responding on {}: {reason}",
+            args.socket.display()
+        ));
         host.defer_failure(failure.hint(
             "is HAProxy running, and does its configuration have `stats socket … level admin`?",
         ))

@@ -446,7 +446,9 @@ fn response_outcome(args: &Args, response: &Response, started_at: Instant) -> Ou
     }
     let content_type = response.header("content-type").unwrap_or_default();
     let content_type = content_type.split(';').next().unwrap_or_default().trim();
-    if (content_type == "application/json" || content_type.ends_with("+json") || content_type == "text/json")
+    if (content_type == "application/json"
+        || content_type.ends_with("+json")
+        || content_type == "text/json")
         && let Ok(json) = Value::parse_json(&String::from_utf8_lossy(&response.body))
     {
         outcome = outcome.with("json", json);

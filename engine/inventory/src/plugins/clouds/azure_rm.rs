@@ -229,12 +229,16 @@ fn fetch_machines(
     let machine_ids: Vec<String> =
         machines.iter().filter_map(|machine| machine["id"].as_str()).map(str::to_owned).collect();
     fetch_missing(&api, &machine_ids, "/instanceView", COMPUTE, &mut states, options)?;
-    let referenced_ids: Vec<String> =
-        machines.iter().flat_map(|machine| strings_at(machine, INTERFACES_POINTER, "/id")).collect();
+    let referenced_ids: Vec<String> = machines
+        .iter()
+        .flat_map(|machine| strings_at(machine, INTERFACES_POINTER, "/id"))
+        .collect();
     fetch_missing(&api, &referenced_ids, "", NETWORK, &mut nics, options)?;
     let referenced_ids: Vec<String> = nics
         .values()
-        .flat_map(|nic| strings_at(nic, IP_CONFIGURATIONS_POINTER, "/properties/publicIPAddress/id"))
+        .flat_map(|nic| {
+            strings_at(nic, IP_CONFIGURATIONS_POINTER, "/properties/publicIPAddress/id")
+        })
         .collect();
     fetch_missing(&api, &referenced_ids, "", NETWORK, &mut addresses, options)?;
     for machine in &mut machines {
@@ -293,7 +297,8 @@ fn variables(machine: &Value, name: &str) -> Map {
     nics.sort_by_key(|nic| (id_at(nic, "id") != primary, !is_primary(nic)));
     let from_nics =
         |field_path: &str| Value::list(nics.iter().filter_map(|nic| at(nic, field_path)));
-    let last_id_segment = |id: &Value| Value::str(id.to_string().rsplit('/').next().unwrap_or_default());
+    let last_id_segment =
+        |id: &Value| Value::str(id.to_string().rsplit('/').next().unwrap_or_default());
     let ip_configurations: Vec<Value> = nics
         .iter()
         .filter_map(|nic| at(nic, "properties.ipConfigurations"))
@@ -405,7 +410,10 @@ fn variables(machine: &Value, name: &str) -> Map {
         ("location", at(machine, "location").unwrap_or_default()),
         ("mac_address", from_nics("properties.macAddress")),
         ("name", at(machine, "name").unwrap_or_default()),
-        ("network_interface", Value::list(ids.as_list().unwrap_or_default().iter().map(last_id_segment))),
+        (
+            "network_interface",
+            Value::list(ids.as_list().unwrap_or_default().iter().map(last_id_segment)),
+        ),
         ("network_interface_id", ids),
         ("network_interface_properties", Value::list(nics.iter().cloned())),
         ("os_disk", disk.unwrap_or_else(empty)),
@@ -425,7 +433,9 @@ fn variables(machine: &Value, name: &str) -> Map {
         ("resource_type", at(machine, "type").unwrap_or_default()),
         (
             "security_group",
-            Value::list(security_group_ids.as_list().unwrap_or_default().iter().map(last_id_segment)),
+            Value::list(
+                security_group_ids.as_list().unwrap_or_default().iter().map(last_id_segment),
+            ),
         ),
         ("security_group_id", security_group_ids),
         ("subnet", Value::list(from_ip_configurations("properties.subnet"))),
@@ -522,8 +532,9 @@ fn hosts(response: &Value, options: &Options<'_>) -> Result<DiscoveredInventory>
             |name: &str, expected: &str| vars.get(name).and_then(Value::as_str) == Some(expected);
         let is_ready =
             || var_equals("powerstate", "running") && var_equals("provisioning_state", "succeeded");
-        let is_excluded =
-            expressions.any_condition_holds("default_host_filters", &vars)?.unwrap_or_else(|| !is_ready());
+        let is_excluded = expressions
+            .any_condition_holds("default_host_filters", &vars)?
+            .unwrap_or_else(|| !is_ready());
         if is_excluded
             || expressions.any_condition_holds("exclude_host_filters", &vars)? == Some(true)
             || expressions.any_condition_holds("include_host_filters", &vars)? == Some(false)

@@ -242,7 +242,8 @@ fn hosts(response: &Value, options: &Options<'_>) -> Result<DiscoveredInventory>
             || ["public_ip", "private_ip", "name", "hostname"].contains(&kind.as_str())
     };
     if let Some(kind) = names.iter().find(|kind| !is_valid(kind)) {
-        let expected = "may contain only `public_ip`, `private_ip`, `name`, `hostname` or `labels.NAME`";
+        let expected =
+            "may contain only `public_ip`, `private_ip`, `name`, `hostname` or `labels.NAME`";
         return Err(options.invalid_option_error("hostnames", expected, &Value::str(kind)));
     }
     let (prefix, suffix) = (

@@ -310,7 +310,8 @@ fn groups(server_vars: &Map) -> Vec<String> {
     let (cloud, region, zone) =
         (text("cloud.name").unwrap_or_default(), text("cloud.region"), text("availability_zone"));
     let mut group_names = vec![cloud.clone()];
-    group_names.extend(region.iter().flat_map(|region| [region.clone(), format!("{cloud}_{region}")]));
+    group_names
+        .extend(region.iter().flat_map(|region| [region.clone(), format!("{cloud}_{region}")]));
     group_names.extend(text("metadata.group"));
     group_names.extend(
         text("metadata.groups")

@@ -109,7 +109,8 @@ impl Connection {
             ("client_cert", text(&self.client_cert)),
             ("client_key", text(&self.client_key)),
         ];
-        settings.into_iter()
+        settings
+            .into_iter()
             .filter_map(|(name, value)| {
                 Some((Value::from(format!("ansible_docker_{name}")), value?))
             })

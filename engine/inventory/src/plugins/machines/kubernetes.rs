@@ -24,7 +24,10 @@ pub(in crate::plugins) const PLUGIN: Plugin = Plugin {
             let connections = options.list("connections")?;
             let kubeconfigs =
                 connections.iter().filter_map(|connection| connection.get("kubeconfig")?.as_str());
-            Ok(kubeconfigs.chain(["~/.kube/config"]).map(|path| options.environment.path(path)).collect())
+            Ok(kubeconfigs
+                .chain(["~/.kube/config"])
+                .map(|path| options.environment.path(path))
+                .collect())
         },
     },
     group: None,
@@ -60,7 +63,11 @@ fn query_service(options: &Options<'_>) -> Result<Value> {
     let mut clusters = Vec::new();
     for entry in &connections {
         let Some(parts) = entry.as_map() else {
-            return Err(options.invalid_option_error("connections", "must be a list of dictionaries", entry));
+            return Err(options.invalid_option_error(
+                "connections",
+                "must be a list of dictionaries",
+                entry,
+            ));
         };
         // `k8s_info` takes the other options under the same names, and rejects unknown ones.
         let connection: Map = parts

@@ -48,11 +48,8 @@ fn query_service(options: &Options<'_>) -> Result<Value> {
     let virsh = |virsh_args: &[&str]| -> services::Result<String> {
         let virsh_error = |why: String| {
             Box::new(
-                Failure::new(format!(
-                    "`virsh {}` failed for {uri}",
-                    virsh_args.join(" ")
-                ))
-                .note(why),
+                Failure::new(format!("`virsh {}` failed for {uri}", virsh_args.join(" ")))
+                    .note(why),
             )
         };
         let output = Command::new("virsh")
@@ -173,13 +170,14 @@ fn variables(machine: &Value) -> Map {
         ("cpuTime_ns", time.map_or(Value::Int(0), |time| Value::Int((time * 1e9).round() as i64))),
     ]);
     let guest_info = text("system");
-    let guest_info = guest_info.lines().filter_map(|line| line.split_once(':')).map(|(name, value)| {
-        let value = value.trim();
-        (
-            name.trim().to_owned(),
-            value.parse::<i64>().map_or_else(|_| Value::str(value), Value::Int),
-        )
-    });
+    let guest_info =
+        guest_info.lines().filter_map(|line| line.split_once(':')).map(|(name, value)| {
+            let value = value.trim();
+            (
+                name.trim().to_owned(),
+                value.parse::<i64>().map_or_else(|_| Value::str(value), Value::Int),
+            )
+        });
     Map::from_iter([
         (Value::str("xml_desc"), Value::from(text("xml"))),
         (Value::str("info"), info),

@@ -250,7 +250,10 @@ fn facts(guest: &Value, options: &Options<'_>) -> Result<Map> {
     add("lxc_interfaces", list("interfaces").map(Value::list));
     let snapshot =
         |entry: &Value| entry.get("name").filter(|name| name.as_str() != Some("current")).cloned();
-    add("snapshots", list("snapshots").map(|snapshots| Value::list(snapshots.iter().filter_map(snapshot))));
+    add(
+        "snapshots",
+        list("snapshots").map(|snapshots| Value::list(snapshots.iter().filter_map(snapshot))),
+    );
     let address = |entry: &Value| {
         Some(Value::from(format!("{}/{}", entry.get("ip-address")?, entry.get("prefix")?)))
     };

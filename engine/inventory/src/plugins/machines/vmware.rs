@@ -159,8 +159,9 @@ impl PluginProfile {
         }
         // vSphere rejects overlapping paths, so drop those that are inside another.
         let requested_paths: HashSet<String> = paths.iter().cloned().collect();
-        let is_nested =
-            |path: &str| path.match_indices('.').any(|(index, _)| requested_paths.contains(&path[..index]));
+        let is_nested = |path: &str| {
+            path.match_indices('.').any(|(index, _)| requested_paths.contains(&path[..index]))
+        };
         let mut seen = HashSet::new();
         Ok(paths.into_iter().filter(|path| !is_nested(path) && seen.insert(path.clone())).collect())
     }

@@ -156,7 +156,8 @@ impl Grouping {
                     let services =
                         host_vars.get("services").and_then(Value::as_list).unwrap_or_default();
                     groups.extend(
-                        services.iter()
+                        services
+                            .iter()
                             .filter_map(|service| text(service, "name"))
                             .map(|name| self.format_group_name("service", &name)),
                     );

@@ -227,11 +227,17 @@ impl<'a> VariableBuilder<'a> {
             add(if self.plurals { "sites" } else { "site" }, self.wrap_if_plural(site_value));
             add(
                 "regions",
-                texts(slugs_with_ancestors(self.list("regions").unwrap_or_default(), text(site, "region.id"))),
+                texts(slugs_with_ancestors(
+                    self.list("regions").unwrap_or_default(),
+                    text(site, "region.id"),
+                )),
             );
             add(
                 "site_groups",
-                texts(slugs_with_ancestors(self.list("site_groups").unwrap_or_default(), text(site, "group.id"))),
+                texts(slugs_with_ancestors(
+                    self.list("site_groups").unwrap_or_default(),
+                    text(site, "group.id"),
+                )),
             );
             for name in ["facility", "time_zone"] {
                 if let Some(value) = text(site, name)

@@ -139,9 +139,13 @@ impl Fields<'_> {
             hour => hour,
         };
         let fraction = fraction_nanos(self.last("f").map_or("", |(_, digits)| digits))?;
-        let time =
-            Time::new(hour, self.number_or_default("M", 0)?, self.number_or_default("S", 0)?, fraction)
-                .ok()?;
+        let time = Time::new(
+            hour,
+            self.number_or_default("M", 0)?,
+            self.number_or_default("S", 0)?,
+            fraction,
+        )
+        .ok()?;
         let zone = match self.last("z") {
             Some((_, offset)) => Some(Zone {
                 abbreviation: self.last("Z").map(|(_, name)| name.into()),
@@ -192,8 +196,12 @@ impl Fields<'_> {
                 }
             }
             _ => {
-                return Date::new(year, self.number_or_default("mbBh", 1)?, self.number_or_default("de", 1)?)
-                    .ok();
+                return Date::new(
+                    year,
+                    self.number_or_default("mbBh", 1)?,
+                    self.number_or_default("de", 1)?,
+                )
+                .ok();
             }
         };
         new_year.checked_add(days_into_year.days()).ok()

@@ -4,7 +4,7 @@
 use crate::template::datetime;
 use crate::template::filters::text::printf::percent_format;
 use crate::template::values::containers::{List, list};
-use crate::template::values::convert::{to_plain_data, python_type, text_of};
+use crate::template::values::convert::{python_type, text_of, to_plain_data};
 use crate::template::values::errors::template_error;
 use crate::template::values::integers::{self, is_number};
 use crate::template::values::undefined::Gap;

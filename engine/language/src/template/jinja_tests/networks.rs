@@ -56,7 +56,10 @@ fn test_bare_address(call: &Call, predicate: fn(&Address) -> bool) -> Result<boo
 
 /// Returns true if the tested value and the `network` argument both parse and satisfy `predicate`,
 /// in that order.
-fn test_against_network(call: &Call, predicate: fn(&Address, &Address) -> bool) -> Result<bool, Error> {
+fn test_against_network(
+    call: &Call,
+    predicate: fn(&Address, &Address) -> bool,
+) -> Result<bool, Error> {
     let other = Address::parse_strict(&call.required_data(0, "network")?.to_string());
     Ok(matches!((tested_address(call)?, other), (Some(a), Some(b)) if predicate(&a, &b)))
 }

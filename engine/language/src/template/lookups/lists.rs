@@ -62,7 +62,8 @@ pub(crate) const LOOKUPS: &[(&str, Lookup)] = &[
         if r.terms.len() > 1 {
             use_volatile("a random value");
         }
-        let random_number = std::collections::hash_map::RandomState::new().build_hasher().finish() as usize;
+        let random_number =
+            std::collections::hash_map::RandomState::new().build_hasher().finish() as usize;
         Ok(r.terms.get(random_number % r.terms.len().max(1)).cloned().into_iter().collect())
     }),
 ];

@@ -55,9 +55,12 @@ impl<'a> Settings<'a> {
         for origin in origins {
             let value = match origin {
                 Origin::Argument(name) => self.request.option(name)?,
-                Origin::Variable(name) => {
-                    self.request.frame.lookup(name).map(|value| to_plain_data(&value)).transpose()?
-                }
+                Origin::Variable(name) => self
+                    .request
+                    .frame
+                    .lookup(name)
+                    .map(|value| to_plain_data(&value))
+                    .transpose()?,
                 other => other.configured().map(Value::from),
             };
             if let Some(value) = value.filter(|value| !matches!(value, Value::Null)) {

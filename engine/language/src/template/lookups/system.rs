@@ -21,7 +21,8 @@ pub(crate) const LOOKUPS: &[(&str, Lookup)] = &[
     ("vars", vars),
     ("varnames", varnames),
     ("env", |r| {
-        let default_value = || Ok::<_, Error>(r.option("default")?.unwrap_or_else(|| Value::str("")));
+        let default_value =
+            || Ok::<_, Error>(r.option("default")?.unwrap_or_else(|| Value::str("")));
         r.texts()
             .map(|name| {
                 environment::record_read(&name).map_err(|error| from_diagnostic(*error))?;

@@ -8,7 +8,7 @@ use crate::plugins::{self, Kind, Plugin, Question};
 use crate::source::Place;
 use crate::template::scope::{cache, guess};
 use crate::template::values::call_arguments::Call;
-use crate::template::values::convert::{to_plain_data, to_jinja};
+use crate::template::values::convert::{to_jinja, to_plain_data};
 use crate::template::values::errors::{diagnose, from_diagnostic, plugin_error, template_error};
 use crate::template::values::frame::{self, Frame};
 use crate::template::values::taint;

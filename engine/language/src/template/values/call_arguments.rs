@@ -1,6 +1,6 @@
 //! The positional and keyword arguments of filters, tests and functions.
 
-use super::convert::{to_plain_data, text_of};
+use super::convert::{text_of, to_plain_data};
 use super::errors::template_error;
 use super::undefined::{ChainableUndefined, MissingElse};
 use super::unicode;

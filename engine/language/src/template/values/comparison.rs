@@ -1,7 +1,7 @@
 //! Python's equality, ordering and sorting.
 
 use super::call_arguments::{is_missing_else, is_undefined};
-use super::convert::{to_plain_data, python_type};
+use super::convert::{python_type, to_plain_data};
 use super::errors::template_error;
 use super::undefined::Gap;
 use super::{integers, sequences};

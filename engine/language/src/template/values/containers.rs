@@ -304,7 +304,8 @@ impl Object for Dict {
         let found = self.item(key);
         let cause = found.as_ref().and_then(|_| self.undefined_cause(key));
         if found.is_none() || cause.is_some() {
-            let entry_names = NameSource::Names(self.keys().iter().map(ToString::to_string).collect());
+            let entry_names =
+                NameSource::Names(self.keys().iter().map(ToString::to_string).collect());
             let owner = Owner { name: self.name.clone(), entry_noun: "attribute", entry_names };
             record_missing_entry(&key.to_string(), owner, cause.map(|c| c.as_ref().clone()));
             return None;

@@ -24,7 +24,9 @@ impl Keys {
     /// are tracked as usual.
     pub(crate) fn contains(&self, key: &JinjaValue) -> bool {
         match self {
-            Keys::Dict(dict) => dict.get_value(key).is_some() || dict.undefined_cause(key).is_some(),
+            Keys::Dict(dict) => {
+                dict.get_value(key).is_some() || dict.undefined_cause(key).is_some()
+            }
             Keys::Scope(names) => {
                 names.get_value(key).is_some()
                     || key.as_str().is_some_and(|name| names.0.has_undefined_value(name))

@@ -2,7 +2,7 @@
 
 use super::call_arguments::Call;
 use super::containers::{List, list};
-use super::convert::{to_plain_data, python_type};
+use super::convert::{python_type, to_plain_data};
 use super::errors::template_error;
 use super::keys::Keys;
 use super::{comparison, integers};
@@ -37,7 +37,11 @@ pub(crate) fn items(value: &JinjaValue) -> Result<Vec<JinjaValue>, Error> {
     }
     if let Some(list) = value.downcast_object_ref::<List>() {
         let checked = |item: JinjaValue| {
-            if item.kind() == ValueKind::Invalid { to_plain_data(&item).map(|_| item) } else { Ok(item) }
+            if item.kind() == ValueKind::Invalid {
+                to_plain_data(&item).map(|_| item)
+            } else {
+                Ok(item)
+            }
         };
         return (0..).map_while(|index| list.item_or_undefined(index)).map(checked).collect();
     }
@@ -115,7 +119,12 @@ pub(crate) fn slice(value: &JinjaValue, bounds: &[JinjaValue]) -> Result<JinjaVa
         return Err(template_error("the step of a slice cannot be zero"));
     }
     if let Some(list) = value.downcast_object_ref::<List>() {
-        return Ok(JinjaValue::from_object(List::new(slice_items(&list.slots(), start, stop, step))));
+        return Ok(JinjaValue::from_object(List::new(slice_items(
+            &list.slots(),
+            start,
+            stop,
+            step,
+        ))));
     }
     if let Some(text) = as_string(value) {
         return Ok(JinjaValue::from(String::from_iter(slice_items(

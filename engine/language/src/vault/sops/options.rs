@@ -48,7 +48,8 @@ pub(crate) struct Options {
 impl Options {
     /// Returns the names of all options.
     pub(crate) fn names() -> Vec<&'static str> {
-        let program_options = ["sops_binary", "config_path", "enable_local_keyservice", "keyservice"];
+        let program_options =
+            ["sops_binary", "config_path", "enable_local_keyservice", "keyservice"];
         ENVIRONMENT_OPTIONS.iter().map(|(name, ..)| *name).chain(program_options).collect()
     }
 

@@ -37,7 +37,8 @@ pub(super) fn script(
         let names: Vec<String> = agent.machine.names().map(|name| format!("\"{name}\"")).collect();
         let xz = if agent.is_available_as(Form::Xz) { "1" } else { "" };
         // Only root could install the full agent next to a shared core agent.
-        let core = core.as_ref().filter(|_| !formats.is_empty() && location != AgentLocation::Shared);
+        let core =
+            core.as_ref().filter(|_| !formats.is_empty() && location != AgentLocation::Shared);
         let core = core.map_or_else(
             || "C=; T=0".to_owned(),
             |core| format!("C={}; T={}", core.hash, core.size),
@@ -71,7 +72,10 @@ pub(super) fn script(
         AgentLocation::Shared => format!("\"{SHARED_DIR}\""),
         _ => {
             let directories = fallback_dir.into_iter().chain(["/var/tmp", "/tmp", "/dev/shm"]);
-            directories.map(|directory| format!("\"{directory}/.engine-$i\"")).collect::<Vec<_>>().join(" ")
+            directories
+                .map(|directory| format!("\"{directory}/.engine-$i\""))
+                .collect::<Vec<_>>()
+                .join(" ")
         }
     };
     let mode = if location == AgentLocation::Shared { 755 } else { 700 };

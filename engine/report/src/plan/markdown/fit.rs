@@ -75,7 +75,8 @@ pub(super) fn sections(sections: &[Section], max_bytes: usize) -> String {
 
 /// Renders the sections without contents, and with as many resources as fit.
 fn without_some_resources(sections: &[Section], max_bytes: usize) -> String {
-    let bodies: Vec<String> = sections.iter().map(|section| shorten_contents(&section.body, 0)).collect();
+    let bodies: Vec<String> =
+        sections.iter().map(|section| shorten_contents(&section.body, 0)).collect();
     let sizes: Vec<usize> =
         sections.iter().zip(&bodies).map(|(section, body)| section.render(body).len()).collect();
     let mut out = String::new();

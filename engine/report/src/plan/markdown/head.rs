@@ -119,7 +119,8 @@ fn destructive_item(entry: &Destructive<'_>, max_names: usize) -> String {
     } else {
         format!(" in {}:", code(&clip(directory)))
     };
-    let listed_names: Vec<String> = names.iter().take(max_names).map(|name| code(&clip(name))).collect();
+    let listed_names: Vec<String> =
+        names.iter().take(max_names).map(|name| code(&clip(name))).collect();
     let mut out = format!(
         "- **{}** {}{place} {}",
         action.verb(),
@@ -176,8 +177,7 @@ fn notes(overview: &Overview<'_>, outline: &Outline<'_>) -> Vec<String> {
             let _ = writeln!(note, "{}. {}", number + 1, words(&clip(hosts)));
         }
         if rollout.waves.len() > MAX_LISTED_WAVES {
-            let _ =
-                writeln!(note, "\n… and {} more", rollout.waves.len() - MAX_LISTED_WAVES);
+            let _ = writeln!(note, "\n… and {} more", rollout.waves.len() - MAX_LISTED_WAVES);
         }
         notes.push(note);
     }

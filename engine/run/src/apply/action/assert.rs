@@ -52,7 +52,9 @@ pub(crate) fn assert(ctx: &TaskContext<'_>, scope: &HostScope) -> Result<ActionR
         match ctx.run.templates.condition(condition, &shared)? {
             Condition::True => {}
             Condition::Unknown(cause) => {
-                return Ok(ActionResult::unknown(format!("asserts a condition that depends on {cause}")));
+                return Ok(ActionResult::unknown(format!(
+                    "asserts a condition that depends on {cause}"
+                )));
             }
             Condition::False => {
                 let message =

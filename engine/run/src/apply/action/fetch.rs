@@ -68,7 +68,8 @@ pub(crate) async fn fetch(
         let slurp_args = [("src", Value::str(&source))].into_iter().chain(chunk_args);
         let slurp_args = slurp_args.map(|(name, value)| (name.into(), value)).collect();
         // Not journaled: a resumed run checks the file again.
-        let response = send_with_journal_step(ctx, scope, &target, "slurp", slurp_args, None).await?;
+        let response =
+            send_with_journal_step(ctx, scope, &target, "slurp", slurp_args, None).await?;
         Ok::<_, Box<Diagnostic>>(result_from_response(response, target.delegate.clone()))
     };
     let first_response =

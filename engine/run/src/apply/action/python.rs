@@ -224,9 +224,9 @@ impl PluginState {
                 }
                 dispatch(ctx, scope, &name, args).await
             }
-            Work::Line if !changes_host(ctx, scope)? => {
-                Ok(ActionResult::unknown("queries the host with commands that run only during apply"))
-            }
+            Work::Line if !changes_host(ctx, scope)? => Ok(ActionResult::unknown(
+                "queries the host with commands that run only during apply",
+            )),
             Work::Line => {
                 // The plugin decides whether this command counts as a change.
                 let result = on_host(ctx, scope, "shell", args).await?;

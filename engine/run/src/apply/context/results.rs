@@ -34,7 +34,9 @@ impl TaskContext<'_> {
         if let Some(register) = &self.task.register {
             locals.insert(Value::str(register), outcome.value.clone());
         }
-        scope.with_locals(locals).with_results(self.results_for_expressions(Some(outcome.value.clone()), None))
+        scope
+            .with_locals(locals)
+            .with_results(self.results_for_expressions(Some(outcome.value.clone()), None))
     }
 
     /// Returns the scope for a loop item's condition, which includes the results of earlier items.
@@ -87,7 +89,8 @@ impl TaskContext<'_> {
         }
         let value = self.registered(outcome, self.register_name());
         let is_loop = self.task.looped.is_some();
-        let results = self.results_for_expressions((!is_loop).then(|| value.clone()), is_loop.then_some(value));
+        let results = self
+            .results_for_expressions((!is_loop).then(|| value.clone()), is_loop.then_some(value));
         let scope = lock(&self.last_item)
             .clone()
             .unwrap_or_else(|| self.scope.clone())

@@ -193,7 +193,11 @@ impl HostPrune<'_> {
             if let Some(pattern) =
                 pattern_for(orphan).or_else(task_pattern).filter(|_| orphan.retention.is_none())
             {
-                self.record_kept(&ledger.redactor, orphan, &format!("`{PROTECT}` lists `{pattern}`"));
+                self.record_kept(
+                    &ledger.redactor,
+                    orphan,
+                    &format!("`{PROTECT}` lists `{pattern}`"),
+                );
                 continue;
             }
             match &orphan.retention {

@@ -163,7 +163,8 @@ async fn query_job(
     let args =
         args.into_iter().map(|(name, value)| (Value::from(name), Value::from(value))).collect();
     let result_step = result_step.map(|step| Box::new(Step { resumes: false, ..*step }));
-    let mut response = send_with_journal_step(ctx, scope, target, "async_status", args, result_step).await?;
+    let mut response =
+        send_with_journal_step(ctx, scope, target, "async_status", args, result_step).await?;
     let redactor = ctx.run.host_secrets.job_redactor(id);
     redactor.iter().for_each(|redactor| redactor.redact_response(&mut response));
     Ok(response)
@@ -176,9 +177,7 @@ pub(crate) async fn status(
     args: Map,
 ) -> Result<ActionResult> {
     if let Some(cause) = args.values().find_map(Value::first_unknown) {
-        return Ok(ActionResult::unknown(format!(
-            "queries an async job that depends on {cause}"
-        )));
+        return Ok(ActionResult::unknown(format!("queries an async job that depends on {cause}")));
     }
     let validation =
         modules::registry::find("async_status").map(|module| (module.check)(&args)).transpose();

@@ -128,7 +128,11 @@ fn local_content_hash(
 
 /// Reads a file's planned content from the agent's overlay. Returns `None` if it is unknown,
 /// unreadable or larger than `MAX_CONTENT_BYTES`.
-async fn read_planned_content(ctx: &TaskContext<'_>, target: &Target, path: &Path) -> Option<Vec<u8>> {
+async fn read_planned_content(
+    ctx: &TaskContext<'_>,
+    target: &Target,
+    path: &Path,
+) -> Option<Vec<u8>> {
     let args = Map::from_iter([
         ("src".into(), Value::str(path.to_str()?)),
         ("_most".into(), Value::Int(MAX_CONTENT_BYTES + 1)),

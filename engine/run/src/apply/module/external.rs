@@ -182,7 +182,8 @@ fn string_variable(ctx: &TaskContext<'_>, scope: &HostScope, name: &str) -> Resu
 fn internal_arguments(ctx: &TaskContext<'_>, scope: &HostScope, name: &str) -> Result<Map> {
     // Modules create files in this directory and then move them, so it must be on a disk filesystem
     // that preserves file attributes.
-    let remote_tmp = string_variable(ctx, scope, "ansible_remote_tmp")?.unwrap_or_else(|| "/var/tmp".into());
+    let remote_tmp =
+        string_variable(ctx, scope, "ansible_remote_tmp")?.unwrap_or_else(|| "/var/tmp".into());
     let arguments: [(&str, Value); 10] = [
         ("_ansible_remote_tmp", remote_tmp.into()),
         ("_ansible_check_mode", Value::Bool(!changes_host(ctx, scope)?)),

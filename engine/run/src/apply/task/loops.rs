@@ -234,7 +234,9 @@ impl TaskContext<'_> {
         // Items are prepared lazily and sent one after another, so that the host receives them in
         // order.
         let mut running = stream::iter(0..items.len())
-            .map(|number| self.run_item(&control, &items, number, &earlier_effects, &previous_result))
+            .map(|number| {
+                self.run_item(&control, &items, number, &earlier_effects, &previous_result)
+            })
             .buffered(max_in_flight);
         let mut outcomes = Vec::new();
         // As in ansible-core 2.21 and later, if one item ignores failures, the failures of all

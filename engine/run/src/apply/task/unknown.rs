@@ -51,8 +51,10 @@ impl TaskContext<'_> {
         if let Some(outcome) = offline::evaluate(self, scope, false) {
             return (outcome, None);
         }
-        let mut outcome =
-            TaskOutcome { is_certain_to_run: false, ..TaskOutcome::unknown(self.register_name(), reason) };
+        let mut outcome = TaskOutcome {
+            is_certain_to_run: false,
+            ..TaskOutcome::unknown(self.register_name(), reason)
+        };
         let module = short_name(&self.task.action.module);
         let origin = self.variable_origin();
         without_executing(|| {

@@ -95,8 +95,9 @@ impl PlayExpander<'_> {
             .map(|extension| PathBuf::from(format!("{}.meta{extension}", stem.display())))
             .collect();
         let file = meta_files.iter().find(|path| path.is_file());
-        let no_file_message =
-            || format!("A playbook meta file is required. Considered:{}", bulleted_paths(&meta_files));
+        let no_file_message = || {
+            format!("A playbook meta file is required. Considered:{}", bulleted_paths(&meta_files))
+        };
         let entry = match (value.as_bool(), value.as_str()) {
             (Some(false), _) => return Ok(()),
             (_, Some(name)) if name == language::template::OMIT => return Ok(()),

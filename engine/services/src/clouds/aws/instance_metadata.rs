@@ -104,7 +104,8 @@ pub(super) fn container_role_credentials(environment: &Environment) -> Result<Op
         request.headers.push(("Authorization".into(), token.trim().to_owned()));
     }
     let missing_error = || {
-        Failure::new("this container's role returned no credentials").note(format!("the request was sent to {url}"))
+        Failure::new("this container's role returned no credentials")
+            .note(format!("the request was sent to {url}"))
     };
     let response =
         http::ask(&request).map_err(|error| Box::new(missing_error().note(error.to_string())))?;

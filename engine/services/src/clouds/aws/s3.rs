@@ -31,7 +31,8 @@ impl Client<'_> {
                     &part("Message").unwrap_or_default(),
                     status,
                 );
-                let failure = failure.note(format!("the request was for `{key}` in the bucket `{bucket}`"));
+                let failure =
+                    failure.note(format!("the request was for `{key}` in the bucket `{bucket}`"));
                 Err(Box::new(match code.as_str() {
                     "PermanentRedirect" | "AuthorizationHeaderMalformed" => {
                         failure.hint("the bucket is in another region: set the region to match")

@@ -41,9 +41,9 @@ fn members(type_name: &str) -> Vec<(&'static str, &'static str)> {
 pub(super) fn property(response: &Answer, element: Id) -> Value {
     let kind = response.stated_type(element).unwrap_or("string");
     match kind.strip_prefix("ArrayOf") {
-        Some(kind) => {
-            Value::list(response.children(element).map(|(_, item)| parse_value(response, item, kind)))
-        }
+        Some(kind) => Value::list(
+            response.children(element).map(|(_, item)| parse_value(response, item, kind)),
+        ),
         None => parse_value(response, element, kind),
     }
 }
@@ -93,8 +93,12 @@ fn parse_data_object(response: &Answer, element: Id, kind: &str) -> Map {
     let mut lists: HashMap<&str, Vec<Value>> = HashMap::new();
     for (name, id) in response.children(element) {
         match kinds.get(name) {
-            Some((kind, true)) => lists.entry(name).or_default().push(parse_value(response, id, kind)),
-            Some((kind, false)) => drop(data.insert(Value::str(name), parse_value(response, id, kind))),
+            Some((kind, true)) => {
+                lists.entry(name).or_default().push(parse_value(response, id, kind))
+            }
+            Some((kind, false)) => {
+                drop(data.insert(Value::str(name), parse_value(response, id, kind)))
+            }
             None => drop(data.insert(Value::str(name), parse_value(response, id, "text"))),
         }
     }

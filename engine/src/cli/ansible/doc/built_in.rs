@@ -97,7 +97,9 @@ fn option(argument: &Json) -> Json {
     if let Some(suboptions) = argument["options"].as_array() {
         let suboptions: Map<String, Json> = suboptions
             .iter()
-            .filter_map(|suboption| Some((suboption["name"].as_str()?.to_owned(), self::option(suboption))))
+            .filter_map(|suboption| {
+                Some((suboption["name"].as_str()?.to_owned(), self::option(suboption)))
+            })
             .collect();
         set_field("suboptions", suboptions.into());
     }

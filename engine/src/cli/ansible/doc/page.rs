@@ -22,7 +22,12 @@ pub(super) fn render_plugin(kind: &str, documented: &Json) -> String {
         let _ = writeln!(
             out,
             "  instead: {}",
-            one_line(deprecation.get("alternative").or(deprecation.get("alternatives")).unwrap_or(&Json::Null))
+            one_line(
+                deprecation
+                    .get("alternative")
+                    .or(deprecation.get("alternatives"))
+                    .unwrap_or(&Json::Null)
+            )
         );
     }
     if doc["options"].as_object().is_some_and(|all| !all.is_empty()) {
@@ -95,7 +100,9 @@ fn write_options(options: &Json, indent: usize, out: &mut String) {
         let marker = if spec["required"] == Json::Bool(true) { '=' } else { '-' };
         let _ = writeln!(out, "{:indent$}{marker} {}", "", line(name));
         let inner_indent = indent + 6;
-        paragraphs(&spec["description"]).iter().for_each(|part| write_wrapped(part, inner_indent, out));
+        paragraphs(&spec["description"])
+            .iter()
+            .for_each(|part| write_wrapped(part, inner_indent, out));
         let mut properties: Vec<(&String, &Json)> =
             spec.as_object().into_iter().flatten().collect();
         properties.sort_by_key(|(name, _)| name.as_str());

@@ -34,8 +34,10 @@ pub(super) fn render(kind: &str, name: &str, documented: &Json) -> String {
         _ => (format!("plugin: {}\n", doc["plugin_name"].as_str().unwrap_or(name)), 0),
     };
     let mut out = header;
-    for (option, spec) in
-        option_specs.into_iter().flatten().filter(|(option, _)| *option != "plugin" || kind == "module")
+    for (option, spec) in option_specs
+        .into_iter()
+        .flatten()
+        .filter(|(option, _)| *option != "plugin" || kind == "module")
     {
         let required = if spec["required"] == Json::Bool(true) { "(required) " } else { "" };
         let text = format!("{required}{}", paragraphs(&spec["description"]).join(" "));

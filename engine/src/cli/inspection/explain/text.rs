@@ -64,7 +64,12 @@ impl Page {
 
     /// Prints the variable that was asked for. Unless `shows_all_definitions`, only its winning
     /// definition is included.
-    fn write_answer(&mut self, depth: usize, answer: &Answer<Variable>, shows_all_definitions: bool) {
+    fn write_answer(
+        &mut self,
+        depth: usize,
+        answer: &Answer<Variable>,
+        shows_all_definitions: bool,
+    ) {
         self.paragraph();
         let variable = &answer.result;
         self.write_value(depth, variable, true);
@@ -83,7 +88,8 @@ impl Page {
         if shows_all_definitions {
             self.write_details(depth + 1, variable);
         } else {
-            let is_used = |definition: &&Definition| definition.status != DefinitionStatus::Overridden;
+            let is_used =
+                |definition: &&Definition| definition.status != DefinitionStatus::Overridden;
             let used: Vec<&Definition> = variable.definitions.iter().filter(is_used).collect();
             self.write_definitions(depth + 1, &used);
         }
@@ -132,7 +138,13 @@ impl Page {
         self.write_variables(depth, "built from:", &variable.built_from, variable.truncated);
     }
 
-    fn write_variables(&mut self, depth: usize, title: &str, variables: &[Variable], is_truncated: bool) {
+    fn write_variables(
+        &mut self,
+        depth: usize,
+        title: &str,
+        variables: &[Variable],
+        is_truncated: bool,
+    ) {
         if !variables.is_empty() || is_truncated {
             self.line(depth, title);
         }

@@ -39,11 +39,11 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
     let key_args = &args.base;
     check(key_args)?;
     let existing = match &args.own.content {
-        Some(text) if args.own.content_base64 => {
-            Some(STANDARD.decode(text.trim()).map_err(|why| {
-                ModuleError::failed(format!("content is not Base64: {why}"))
-            })?)
-        }
+        Some(text) if args.own.content_base64 => Some(
+            STANDARD
+                .decode(text.trim())
+                .map_err(|why| ModuleError::failed(format!("content is not Base64: {why}")))?,
+        ),
         text => text.as_ref().map(|text| text.as_bytes().to_vec()),
     };
     let key_action = choose_action(key_args, existing.as_deref(), host)?;

@@ -56,8 +56,8 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
         .map(|(_, key)| key.to_string())
         .unwrap_or_default();
     let signature = STANDARD.decode(args.signature.split_whitespace().collect::<String>());
-    let signature = signature
-        .map_err(|why| ModuleError::failed(format!("signature is not Base64: {why}")))?;
+    let signature =
+        signature.map_err(|why| ModuleError::failed(format!("signature is not Base64: {why}")))?;
     Ok(Outcome::new()
         .with("valid", verify_signature(public.as_bytes(), "sha256", &path, &signature, host)?))
 }

@@ -63,12 +63,13 @@ fn sorted(mut texts: Vec<String>) -> Value {
 impl<'a> Extensions<'a> {
     /// Parses a SEQUENCE of X.509 extensions, skipping malformed ones. `None` gives an empty set.
     pub(crate) fn of(sequence: Option<Element<'a>>) -> Extensions<'a> {
-        let extensions = sequence.into_iter().flat_map(|sequence| sequence.children()).filter_map(|extension| {
-            let mut reader = extension.children();
-            let oid = reader.take_if(OID)?.oid();
-            let critical = reader.take_if(0x01).is_some_and(|flag| flag.content != [0]);
-            Some(Extension { oid, critical, value: reader.take_if(BYTES)?.content })
-        });
+        let extensions =
+            sequence.into_iter().flat_map(|sequence| sequence.children()).filter_map(|extension| {
+                let mut reader = extension.children();
+                let oid = reader.take_if(OID)?.oid();
+                let critical = reader.take_if(0x01).is_some_and(|flag| flag.content != [0]);
+                Some(Extension { oid, critical, value: reader.take_if(BYTES)?.content })
+            });
         Extensions(extensions.collect())
     }
 
@@ -130,7 +131,8 @@ impl<'a> Extensions<'a> {
                 let is_authority = reader.take_if(0x01).is_some_and(|flag| flag.content != [0]);
                 let mut words = vec![format!("CA:{}", if is_authority { "TRUE" } else { "FALSE" })];
                 words.extend(
-                    reader.take_if(INTEGER)
+                    reader
+                        .take_if(INTEGER)
                         .map(|length| format!("pathlen:{}", number(length.content))),
                 );
                 words.into()
@@ -178,11 +180,12 @@ impl<'a> Extensions<'a> {
     /// with this OID, or null.
     pub(crate) fn authority_info_uri(&self, method: &str) -> Value {
         let sequence = self.value("1.3.6.1.5.5.7.1.1").0;
-        let uri = sequence.into_iter().flat_map(|sequence| sequence.children()).find_map(|description| {
-            let mut reader = description.children();
-            let matches_method = reader.take_if(OID).is_some_and(|oid| oid.oid() == method);
-            reader.take_if(0x86).filter(|_| matches_method)
-        });
+        let uri =
+            sequence.into_iter().flat_map(|sequence| sequence.children()).find_map(|description| {
+                let mut reader = description.children();
+                let matches_method = reader.take_if(OID).is_some_and(|oid| oid.oid() == method);
+                reader.take_if(0x86).filter(|_| matches_method)
+            });
         uri.map(|uri| String::from_utf8_lossy(uri.content).into_owned()).into()
     }
 
@@ -191,7 +194,8 @@ impl<'a> Extensions<'a> {
     pub(crate) fn constraints(&self) -> Vec<(&'static str, Value)> {
         let (sequence, critical) = self.value("2.5.29.30");
         let trees = |tag: u8| {
-            let names = sequence.and_then(|sequence| sequence.children().find(|part| part.tag == tag));
+            let names =
+                sequence.and_then(|sequence| sequence.children().find(|part| part.tag == tag));
             names.map_or(Value::Null, |trees| {
                 Value::list(
                     trees

@@ -122,11 +122,18 @@ impl<'a> PublicKey<'a> {
             .filter(|_| self.kind() == "ECC")
             .map(|curve| curve.oid())
             .unwrap_or_default();
-        let verifier: &dyn ring_signature::VerificationAlgorithm = match (algorithm, curve.as_str()) {
-            ("sha1WithRSAEncryption", _) => &ring_signature::RSA_PKCS1_1024_8192_SHA1_FOR_LEGACY_USE_ONLY,
-            ("sha256WithRSAEncryption", _) => &ring_signature::RSA_PKCS1_1024_8192_SHA256_FOR_LEGACY_USE_ONLY,
+        let verifier: &dyn ring_signature::VerificationAlgorithm = match (algorithm, curve.as_str())
+        {
+            ("sha1WithRSAEncryption", _) => {
+                &ring_signature::RSA_PKCS1_1024_8192_SHA1_FOR_LEGACY_USE_ONLY
+            }
+            ("sha256WithRSAEncryption", _) => {
+                &ring_signature::RSA_PKCS1_1024_8192_SHA256_FOR_LEGACY_USE_ONLY
+            }
             ("sha384WithRSAEncryption", _) => &ring_signature::RSA_PKCS1_2048_8192_SHA384,
-            ("sha512WithRSAEncryption", _) => &ring_signature::RSA_PKCS1_1024_8192_SHA512_FOR_LEGACY_USE_ONLY,
+            ("sha512WithRSAEncryption", _) => {
+                &ring_signature::RSA_PKCS1_1024_8192_SHA512_FOR_LEGACY_USE_ONLY
+            }
             ("ecdsa-with-SHA256", "1.2.840.10045.3.1.7") => &ring_signature::ECDSA_P256_SHA256_ASN1,
             ("ecdsa-with-SHA384", "1.2.840.10045.3.1.7") => &ring_signature::ECDSA_P256_SHA384_ASN1,
             ("ecdsa-with-SHA256", "1.3.132.0.34") => &ring_signature::ECDSA_P384_SHA256_ASN1,
@@ -134,7 +141,11 @@ impl<'a> PublicKey<'a> {
             ("ED25519", _) => &ring_signature::ED25519,
             _ => return None,
         };
-        Some(ring_signature::UnparsedPublicKey::new(verifier, self.bits).verify(message, signature).is_ok())
+        Some(
+            ring_signature::UnparsedPublicKey::new(verifier, self.bits)
+                .verify(message, signature)
+                .is_ok(),
+        )
     }
 }
 
@@ -188,8 +199,9 @@ pub(crate) fn fingerprints(der: &[u8]) -> Value {
             .collect::<Vec<_>>()
             .join(":")
     };
-    let fixed_length_digests =
-        NAMES.iter().filter_map(|name| Some((*name, Value::from(with_colons(digest::hex(name, der)?)))));
+    let fixed_length_digests = NAMES
+        .iter()
+        .filter_map(|name| Some((*name, Value::from(with_colons(digest::hex(name, der)?)))));
     let mut shake_digests = [[0; 32]; 2];
     Shake128::default().chain(der).finalize_xof_into(&mut shake_digests[0]);
     Shake256::default().chain(der).finalize_xof_into(&mut shake_digests[1]);

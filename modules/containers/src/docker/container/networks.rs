@@ -192,7 +192,12 @@ pub(super) fn disconnect(
 }
 
 /// Connects a container to a network.
-fn connect(network: &Wanted, id: &str, engine: &Engine, host: &mut Host) -> Result<(), ModuleError> {
+fn connect(
+    network: &Wanted,
+    id: &str,
+    engine: &Engine,
+    host: &mut Host,
+) -> Result<(), ModuleError> {
     let body = json!({"Container": id, "EndpointConfig": network.endpoint});
     let call = Call::post(format!("/networks/{}/connect", escaped(&network.name)), &body);
     let error_context = format!("Error connecting container to network {}", network.name);

@@ -272,7 +272,12 @@ impl ContainerTask<'_> {
     }
 
     /// Stops a container, or kills it with `force_kill`; a paused one is unpaused first.
-    pub(super) fn stop(&self, id: &str, status: Status, host: &mut Host) -> Result<(), ModuleError> {
+    pub(super) fn stop(
+        &self,
+        id: &str,
+        status: Status,
+        host: &mut Host,
+    ) -> Result<(), ModuleError> {
         if status == Status::Paused {
             // A paused container cannot handle the stop signal.
             host.docker_modify(

@@ -632,8 +632,14 @@ fn add_storage_options(
             let is_compared = |mount: &&Json| {
                 is_requested(mount) || !mount["Source"].as_str().is_some_and(is_anonymous_volume)
             };
-            setting.existing =
-                setting.existing.as_array().into_iter().flatten().filter(is_compared).cloned().collect();
+            setting.existing = setting
+                .existing
+                .as_array()
+                .into_iter()
+                .flatten()
+                .filter(is_compared)
+                .cloned()
+                .collect();
         });
     }
     Ok(())

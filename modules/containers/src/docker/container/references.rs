@@ -28,7 +28,9 @@ pub(super) fn find(
     let find_planned = |host: &mut Host, name: &str| {
         host.planned_state("container", name).map(|planned_state| match planned_state {
             Value::Null => ContainerLookup::Missing,
-            planned_state if planned_state.get("Id").is_some() => ContainerLookup::Exists(planned_state.to_json()),
+            planned_state if planned_state.get("Id").is_some() => {
+                ContainerLookup::Exists(planned_state.to_json())
+            }
             planned_state => ContainerLookup::Planned(planned_state.to_json()),
         })
     };

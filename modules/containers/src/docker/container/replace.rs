@@ -282,11 +282,8 @@ impl ContainerTask<'_> {
             .require("Error creating container")?
             .json();
         let id = created["Id"].as_str().unwrap_or_default().to_string();
-        networks::NetworkChanges { connect: networks, ..networks::NetworkChanges::default() }.apply(
-            &id,
-            &self.engine,
-            host,
-        )?;
+        networks::NetworkChanges { connect: networks, ..networks::NetworkChanges::default() }
+            .apply(&id, &self.engine, host)?;
         Ok(id)
     }
 }

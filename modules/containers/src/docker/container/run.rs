@@ -498,9 +498,12 @@ fn predict_inspection(
     if let (Json::Object(existing), Json::Object(predicted)) =
         (json_at(reused_container, "NetworkSettings.Networks"), &mut networks)
     {
-        predicted.retain(|name, _| existing.contains_key(name) || wanted.iter().any(|w| w.name == *name));
+        predicted.retain(|name, _| {
+            existing.contains_key(name) || wanted.iter().any(|w| w.name == *name)
+        });
         predicted.extend(
-            existing.iter()
+            existing
+                .iter()
                 .filter(|(name, _)| !wanted.iter().any(|w| w.name == **name))
                 .map(|(k, v)| (k.clone(), v.clone())),
         );

@@ -41,8 +41,13 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
         image_name(base, tag.unwrap_or(&args.tag))
     };
     let new_names: Vec<String> = args.repository.iter().map(with_tag).collect();
-    let (image, tagged) =
-        image::tag_all(&name, &new_names, args.existing_images == Existing::Overwrite, &engine, host)?;
+    let (image, tagged) = image::tag_all(
+        &name,
+        &new_names,
+        args.existing_images == Existing::Overwrite,
+        &engine,
+        host,
+    )?;
     let outcome = Outcome::new().with("tagged_images", tagged);
     Ok(match image {
         Some(image) => outcome.with("image", value(&image)),

@@ -25,9 +25,14 @@ fn inspect_object(
         // The result of this plan's change is known only after apply.
         let exists = !matches!(planned_state, protocol::value::Value::Null);
         let outcome = Outcome::new().with("exists", exists);
-        return Ok(if exists { outcome.with_unknown(kind) } else { outcome.with(kind, planned_state) });
+        return Ok(if exists {
+            outcome.with_unknown(kind)
+        } else {
+            outcome.with(kind, planned_state)
+        });
     }
-    let inspection = host.docker_get(engine, &format!("/{collection}/{}{suffix}", escaped(name)))?;
+    let inspection =
+        host.docker_get(engine, &format!("/{collection}/{}{suffix}", escaped(name)))?;
     Ok(Outcome::new()
         .with("exists", inspection.is_some())
         .with(kind, value(&inspection.unwrap_or_default())))

@@ -89,7 +89,9 @@ module! {
 fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
     let engine = args.engine(host)?;
     let state = match host.planned_state("swarm", "swarm") {
-        Some(planned_state) if planned_state.as_str() == Some(PLANNED_JOIN_STATE) => "active".to_string(),
+        Some(planned_state) if planned_state.as_str() == Some(PLANNED_JOIN_STATE) => {
+            "active".to_string()
+        }
         Some(planned_state) => planned_state.to_string(),
         None => local_node_state(&engine, host)?,
     };

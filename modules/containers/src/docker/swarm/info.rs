@@ -131,8 +131,8 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
                     value(&summarize(collection, item, &hosts))
                 }
             };
-            outcome =
-                outcome.with(collection, Value::list(list.as_array().into_iter().flatten().map(describe)));
+            outcome = outcome
+                .with(collection, Value::list(list.as_array().into_iter().flatten().map(describe)));
         }
     }
     if args.unlock_key {

@@ -50,7 +50,9 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
     let key = args.hostname.as_str();
     if matches!(host.planned_state("swarm", "swarm"), Some(Value::Str(state)) if state.as_ref() == "active")
     {
-        return Err(ModuleError::Unknown(format!("the node {key}, whose swarm this plan creates or changes")));
+        return Err(ModuleError::Unknown(format!(
+            "the node {key}, whose swarm this plan creates or changes"
+        )));
     }
     let nodes = host.docker_get(&engine, "/nodes")?.unwrap_or_default();
     let found = find_nodes(key, nodes.as_array().map_or(&[], Vec::as_slice));

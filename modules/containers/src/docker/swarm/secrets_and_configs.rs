@@ -91,8 +91,11 @@ pub(super) fn converge(
     };
     if !wanted.present {
         if !existing.is_empty() {
-            let change =
-                Change::new(Action::Delete, &resource_kind, *name).field("state", "present", Value::Null);
+            let change = Change::new(Action::Delete, &resource_kind, *name).field(
+                "state",
+                "present",
+                Value::Null,
+            );
             host.perform_change(change, Value::Null, |host| {
                 existing.iter().try_for_each(|object| remove(object, host))
             })?;
@@ -141,9 +144,12 @@ pub(super) fn converge(
     }
     let before =
         newest.and_then(|object| object.labels.get(DIGEST_LABEL)).map_or(Value::Null, value);
-    let change =
-        Change::new(if newest.is_some() { Action::Update } else { Action::Create }, &resource_kind, *name)
-            .field("sha224", before, digest.as_str());
+    let change = Change::new(
+        if newest.is_some() { Action::Update } else { Action::Create },
+        &resource_kind,
+        *name,
+    )
+    .field("sha224", before, digest.as_str());
     let mut id = String::new();
     host.perform_change(change, Value::str(&digest), |host| {
         let old = if wanted.rolling { Vec::new() } else { std::mem::take(&mut existing) };
@@ -161,8 +167,9 @@ pub(super) fn converge(
         id = create(kind, &body, engine, host)
             .map_err(|why| restore_old(why, kind, &old, engine, host))?;
         // Versions that a service still uses cannot be deleted and are kept.
-        let excess_count =
-            existing.len().saturating_sub(usize::try_from(wanted.versions_to_keep.max(1) - 1).unwrap_or(0));
+        let excess_count = existing
+            .len()
+            .saturating_sub(usize::try_from(wanted.versions_to_keep.max(1) - 1).unwrap_or(0));
         if wanted.rolling && wanted.versions_to_keep >= 0 {
             for object in existing.iter().take(excess_count) {
                 host.docker_modify(

@@ -307,7 +307,8 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
         planned.get(option.path).cloned().unwrap_or_else(|| option.read(current_spec))
     };
     let differing = options.iter().filter(|option| {
-        existing.is_null() || !satisfies(option.shape, option.strictness(), &option.wanted, &current_value(option))
+        existing.is_null()
+            || !satisfies(option.shape, option.strictness(), &option.wanted, &current_value(option))
     });
     let mode = mode_of(current_spec);
     let must_recreate = !existing.is_null() && mode != args.mode.word();
@@ -409,7 +410,12 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
         }
         let after = find_service(key, &engine, host)?;
         match options.iter().find(|option| {
-            !satisfies(option.shape, option.strictness(), &option.wanted, &option.read(&after["Spec"]))
+            !satisfies(
+                option.shape,
+                option.strictness(),
+                &option.wanted,
+                &option.read(&after["Spec"]),
+            )
         }) {
             Some(option) => Err(Failure::new(format!(
                 "the service {key} did not converge: its {} is {}",

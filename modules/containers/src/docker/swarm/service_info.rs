@@ -82,11 +82,12 @@ pub(super) fn spec_path_and_shape(name: &str) -> (&'static str, Shape) {
 /// Returns the non-default options that the service has but the task omits, with their values: an
 /// update drops them.
 pub(super) fn omitted_options(given: &[ServiceOption], spec: &Json) -> Vec<(&'static str, Json)> {
-    let omitted = SERVICE_OPTIONS
-        .iter()
-        .filter(|(name, ..)| *name != "replicas" && given.iter().all(|option| option.name != *name));
+    let omitted = SERVICE_OPTIONS.iter().filter(|(name, ..)| {
+        *name != "replicas" && given.iter().all(|option| option.name != *name)
+    });
     let values = omitted.map(|(name, path, _)| (*name, json_at(spec, path).clone()));
-    values.filter(|(name, actual)| !same(actual, &Json::Null) && *actual != default_value(name))
+    values
+        .filter(|(name, actual)| !same(actual, &Json::Null) && *actual != default_value(name))
         .collect()
 }
 
@@ -110,7 +111,8 @@ fn default_value(name: &str) -> Json {
 /// Builds the return value `swarm_service`: every option as the task wants it, null where not
 /// given.
 pub(super) fn describe_service(options: &[ServiceOption], mode: &str, replicas: &Json) -> Json {
-    let wanted = |name: &str| options.iter().find(|option| option.name == name).map(|option| &option.wanted);
+    let wanted =
+        |name: &str| options.iter().find(|option| option.name == name).map(|option| &option.wanted);
     let mut out: serde_json::Map<String, Json> = SERVICE_OPTIONS
         .iter()
         .map(|(name, ..)| {

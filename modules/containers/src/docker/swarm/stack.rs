@@ -145,8 +145,9 @@ fn engine_for_context(
     }
     let inspection: Json = serde_json::from_str(&output.text()).unwrap_or_default();
     let (context, docker) = (&inspection[0], &inspection[0]["Endpoints"]["docker"]);
-    let directory =
-        json_at(context, "Storage.TLSPath").as_str().map(|directory| Path::new(directory).join("docker"));
+    let directory = json_at(context, "Storage.TLSPath")
+        .as_str()
+        .map(|directory| Path::new(directory).join("docker"));
     let names: Vec<&str> = json_at(context, "TLSMaterial.docker")
         .as_array()
         .into_iter()

@@ -100,7 +100,12 @@ impl Kubeconfig {
 
     /// Returns the context, cluster or user (`section`) with this name from the first file that has
     /// it; later files do not add to it. Fails on fields not in `supported_fields`.
-    fn entry(&self, section: &str, name: &str, supported_fields: &[&str]) -> Result<Entry, ModuleError> {
+    fn entry(
+        &self,
+        section: &str,
+        name: &str,
+        supported_fields: &[&str],
+    ) -> Result<Entry, ModuleError> {
         let title = format!("{section} {name:?}");
         for (file, directory) in &self.files {
             let mut found = file[format!("{section}s")]
@@ -124,7 +129,9 @@ impl Kubeconfig {
                 let failure = Failure::new(format!(
                     "the kubeconfig's {title} has a field `{field}`, which engine does not support"
                 ));
-                return Err(failure.hint(format!("supported fields: {}", supported_fields.join(", "))).into());
+                return Err(failure
+                    .hint(format!("supported fields: {}", supported_fields.join(", ")))
+                    .into());
             }
             return Ok(Entry { title, fields, directory: directory.clone() });
         }
@@ -294,7 +301,11 @@ fn token(user: &Entry, host: &mut Host) -> Result<Option<String>, ModuleError> {
 }
 
 /// Adds the user's client certificate and key, each inline or in a file, to the base request.
-fn add_client_certificate(user: &Entry, base: &mut Request, host: &mut Host) -> Result<(), ModuleError> {
+fn add_client_certificate(
+    user: &Entry,
+    base: &mut Request,
+    host: &mut Host,
+) -> Result<(), ModuleError> {
     let (certificate, key) = (user.data("client-certificate-data")?, user.data("client-key-data")?);
     let (certificate_path, key_path) = (user.path("client-certificate")?, user.path("client-key")?);
     if certificate.is_none() && certificate_path.is_none() {

@@ -129,7 +129,10 @@ pub(super) fn prune(
         .and_then(|given| given.get("field_manager"))
         .map(ToString::to_string);
     let is_ours = |manager: &str| {
-        explicit_manager.as_ref().map_or_else(|| is_task_manager(manager), |explicit_manager| explicit_manager == manager)
+        explicit_manager.as_ref().map_or_else(
+            || is_task_manager(manager),
+            |explicit_manager| explicit_manager == manager,
+        )
     };
     let mut seen = Vec::new();
     for kind in kinds.into_iter().filter(|kind| !kind.is_planned) {

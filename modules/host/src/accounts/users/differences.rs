@@ -227,7 +227,8 @@ fn use_lgroupmod(groups: &mut Difference, current: &[String]) {
     let wanted: Vec<String> =
         groups.after.as_list().into_iter().flatten().map(Value::to_string).collect();
     groups.tool = ChangeTool::Groups;
-    groups.options = wanted.iter().filter(|g| !current.contains(g)).map(|g| format!("+{g}")).collect();
+    groups.options =
+        wanted.iter().filter(|g| !current.contains(g)).map(|g| format!("+{g}")).collect();
     groups.options.extend(current.iter().filter(|g| !wanted.contains(g)).map(|g| format!("-{g}")));
 }
 

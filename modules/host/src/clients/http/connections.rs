@@ -131,12 +131,18 @@ impl PooledClient {
         http_request: HttpRequest<()>,
     ) -> Result<Response<Body>, ureq::Error> {
         self.phrase.clear();
-        let (total_timeout, connect_timeout) = (Some(request.timeout), Some(request.patience.min(request.timeout)));
+        let (total_timeout, connect_timeout) =
+            (Some(request.timeout), Some(request.patience.min(request.timeout)));
         match &request.body {
             Some(body) => {
                 let http_request =
                     self.agent.configure_request(http_request.map(|()| body.as_slice()));
-                self.agent.run(http_request.timeout_global(total_timeout).timeout_connect(connect_timeout).build())
+                self.agent.run(
+                    http_request
+                        .timeout_global(total_timeout)
+                        .timeout_connect(connect_timeout)
+                        .build(),
+                )
             }
             None => self.agent.run(
                 self.agent

@@ -92,7 +92,8 @@ pub fn joined(base: &str, reference: &str) -> String {
             part => parts.push(part),
         }
     }
-    let needs_trailing_slash = matches!(merged_path.rsplit('/').next(), Some("." | "..")) && !parts.is_empty();
+    let needs_trailing_slash =
+        matches!(merged_path.rsplit('/').next(), Some("." | "..")) && !parts.is_empty();
     format!(
         "{scheme}://{authority}/{}{}{query_and_fragment}",
         parts.join("/"),

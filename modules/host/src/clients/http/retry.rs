@@ -29,6 +29,7 @@ pub fn pause(method: &str, response: &Response, tries: u32) -> Option<Duration> 
         502 | 504 if !may_have_taken_effect => MAX_RETRIES,
         _ => return None,
     };
-    let pause = retry_after.unwrap_or_else(|| Duration::from_millis(200) * 2_u32.saturating_pow(tries));
+    let pause =
+        retry_after.unwrap_or_else(|| Duration::from_millis(200) * 2_u32.saturating_pow(tries));
     (tries < max_retries && pause <= MAX_RETRY_DELAY).then_some(pause)
 }

@@ -61,7 +61,11 @@ impl Host {
     ///
     /// # Errors
     /// Fails on an I/O error.
-    pub fn plan_recursive_change(&mut self, path: &Path, description: &str) -> Result<(), ModuleError> {
+    pub fn plan_recursive_change(
+        &mut self,
+        path: &Path,
+        description: &str,
+    ) -> Result<(), ModuleError> {
         let at = self.files().followed(path)?;
         let Some(creator) = self
             .overlay
@@ -72,7 +76,11 @@ impl Host {
             return Ok(());
         };
         let change = Change::new(Action::Update, "directory", shown_path(path));
-        self.record(change.field(BELOW, Value::unknown(format!("the files that {creator} creates")), description));
+        self.record(change.field(
+            BELOW,
+            Value::unknown(format!("the files that {creator} creates")),
+            description,
+        ));
         Ok(())
     }
 

@@ -81,7 +81,8 @@ impl Files<'_> {
         else {
             return;
         };
-        if let (Some(directory), Some(at), Some(_)) = (path.parent(), at.parent(), path.file_name()) {
+        if let (Some(directory), Some(at), Some(_)) = (path.parent(), at.parent(), path.file_name())
+        {
             *cache.folder.borrow_mut() = Some((directory.to_owned(), at.to_owned()));
         }
     }

@@ -39,7 +39,10 @@ impl Files<'_> {
     ) -> Result<Option<Stat>, ModuleError> {
         let is_ancestor = self.must_be_directory(at);
         let Some(guesses) = &mut self.host.guesses else {
-            return Err(ModuleError::Unknown(format!("{} may be created by {creator}", at.display())));
+            return Err(ModuleError::Unknown(format!(
+                "{} may be created by {creator}",
+                at.display()
+            )));
         };
         guesses.assumption_count += 1;
         let kind = match guesses.assumption {
@@ -169,7 +172,8 @@ impl Files<'_> {
     ) -> Option<PartialContentDiff> {
         let guesses = self.host.guesses.as_ref()?;
         let creator = guesses.partly_known_files.get(at)?;
-        let before = Value::unknown(format!("the content of {} depends on {creator}", at.display()));
+        let before =
+            Value::unknown(format!("the content of {} depends on {creator}", at.display()));
         let shown = || match (new_lines(known, after), &guesses.edit_description) {
             (new, _) if !new.is_empty() => new,
             // If lines are only removed, show the module's description of the edit.
@@ -247,7 +251,8 @@ impl Files<'_> {
             if matches!(field.before, Value::Null)
                 || matches!(change.action, Action::Create | Action::Delete)
             {
-                field.before = Value::unknown(format!("{} may be created by {by}", step.at.display()));
+                field.before =
+                    Value::unknown(format!("{} may be created by {by}", step.at.display()));
             }
         }
         if let Some(Some(node)) = self.host.overlay.nodes.get_mut(&step.at) {
@@ -311,7 +316,8 @@ impl Files<'_> {
             return Ok(None);
         };
         let is_known = matches!(self.host.overlay.lookup(&at), OverlayEntry::Present(node) if matches!(&node.kind, NodeKind::File(bytes) if !bytes.is_empty()));
-        let unknown = Value::unknown(format!("the content of {} depends on {creator}", at.display()));
+        let unknown =
+            Value::unknown(format!("the content of {} depends on {creator}", at.display()));
         let after = match &guesses.edit_description {
             Some(description) => Value::str(description),
             // A line that the plan has already written is certain to be present.

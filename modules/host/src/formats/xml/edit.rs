@@ -260,7 +260,10 @@ impl Editor<'_> {
                 self.tree.nodes[target].children.iter().copied().filter(is_markup).collect();
             let children = self.deep_copies(children, target);
             if old.len() == children.len()
-                && old.iter().zip(&children).all(|(first, second)| self.elements_equal(*first, *second))
+                && old
+                    .iter()
+                    .zip(&children)
+                    .all(|(first, second)| self.elements_equal(*first, *second))
             {
                 continue;
             }

@@ -122,7 +122,9 @@ pub(in crate::ledger) fn finish_run(report: &RunReport) -> Result<(), String> {
     let Some(runs_directory) = directory.parent() else { return Ok(()) };
     if recording.limits.runs == 0 && !directory.exists() {
         return match fs::remove_dir_all(runs_directory) {
-            Err(error) if error.kind() != io::ErrorKind::NotFound => Err(cannot_write(runs_directory, &error)),
+            Err(error) if error.kind() != io::ErrorKind::NotFound => {
+                Err(cannot_write(runs_directory, &error))
+            }
             _ => Ok(()),
         };
     }

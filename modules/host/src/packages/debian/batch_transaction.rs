@@ -452,7 +452,10 @@ impl BatchTransaction {
         let (configure_lines, other_lines): (Vec<&String>, Vec<&String>) = affected()
             .flat_map(|package| &package.lines)
             .partition(|line| line.starts_with("Conf"));
-        other_lines.into_iter().chain(configure_lines).fold(output, |output, line| output + line + "\n")
+        other_lines
+            .into_iter()
+            .chain(configure_lines)
+            .fold(output, |output, line| output + line + "\n")
     }
 }
 

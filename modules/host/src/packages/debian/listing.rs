@@ -75,7 +75,9 @@ impl Listing {
     /// Returns true if the summary `line` counts exactly these steps, with no reinstalls or
     /// downgrades.
     fn matches_summary(&self, line: &str) -> bool {
-        let count = |predicate: fn(&Step) -> bool| self.steps.iter().filter(|(_, step)| predicate(step)).count();
+        let count = |predicate: fn(&Step) -> bool| {
+            self.steps.iter().filter(|(_, step)| predicate(step)).count()
+        };
         let upgraded = count(|step| step.before.is_some() && step.after.is_some());
         let (new, removed) = (
             count(|step| step.before.is_none() && step.after.is_some()),

@@ -80,7 +80,8 @@ impl Packages<'_> {
         }
         let unfinished = self.dpkg()?.unfinished.clone();
         let names: Vec<&str> = unfinished.iter().map(|(name, _)| name.as_str()).collect();
-        let package_list = if names.is_empty() { String::new() } else { format!(": {}", names.join(", ")) };
+        let package_list =
+            if names.is_empty() { String::new() } else { format!(": {}", names.join(", ")) };
         self.host.warn(format!(
             "an installation was interrupted on this host{package_list}; `{LINE}` completes it first"
         ));

@@ -112,7 +112,8 @@ impl BatchResolution {
                 .chain(recommends.iter().map(|dependency| (dependency, self.recommends)))
             {
                 if dependency.starts_with('(') {
-                    ambiguous.extend(rich_dependency_words(dependency).map(|word| self.providers(word)));
+                    ambiguous
+                        .extend(rich_dependency_words(dependency).map(|word| self.providers(word)));
                     continue;
                 }
                 // A virtual name such as `smtp-server` has several possible providers. rpm's
@@ -124,7 +125,9 @@ impl BatchResolution {
                 };
                 match self.providers(dependency)[..] {
                     [provider]
-                        if is_required && is_unique(provider) && !self.installed.contains(dependency) =>
+                        if is_required
+                            && is_unique(provider)
+                            && !self.installed.contains(dependency) =>
                     {
                         unvisited.extend(selected.insert(provider).then_some(provider))
                     }
@@ -146,8 +149,10 @@ impl BatchResolution {
         while let Some(IncomingPackage { requires, recommends, .. }) =
             selected.get(next).map(|at| &self.incoming[*at])
         {
-            let words =
-                requires.iter().chain(recommends).flat_map(|dependency| rich_dependency_words(dependency));
+            let words = requires
+                .iter()
+                .chain(recommends)
+                .flat_map(|dependency| rich_dependency_words(dependency));
             for at in words.flat_map(|word| self.providers(word)) {
                 selected.extend((!selected.contains(&at)).then_some(at));
             }
@@ -346,7 +351,9 @@ impl Packages<'_> {
             .iter()
             .flat_map(|incoming| incoming.requires.iter().chain(&incoming.recommends));
         let satisfied: BTreeSet<&String> = dependencies
-            .filter(|dependency| !dependency.starts_with('/') && !resolved.providers(dependency).is_empty())
+            .filter(|dependency| {
+                !dependency.starts_with('/') && !resolved.providers(dependency).is_empty()
+            })
             .collect();
         resolved.installed = self.provided(satisfied.into_iter(), options)?;
         Ok(resolved.has_reason_for_every_package().then_some(resolved))
@@ -364,7 +371,8 @@ impl Packages<'_> {
             .incoming
             .iter()
             .flat_map(|incoming| incoming.requires.iter().chain(&incoming.recommends));
-        let files: BTreeSet<String> = dependencies.filter(|dependency| dependency.starts_with('/')).cloned().collect();
+        let files: BTreeSet<String> =
+            dependencies.filter(|dependency| dependency.starts_with('/')).cloned().collect();
         let (present, missing): (Vec<String>, Vec<String>) =
             files.into_iter().partition(|file| Path::new(file).exists());
         // A file that already exists is no reason to install an incoming package.

@@ -24,7 +24,9 @@ pub(super) fn predict_effects(line: &str, working_dir: &Path) -> CommandEffects 
         let (mut words, mut writes) = (Vec::new(), false);
         for part in command {
             match part {
-                Token::Word(file) if std::mem::take(&mut writes) => effects.write(file, &working_dir),
+                Token::Word(file) if std::mem::take(&mut writes) => {
+                    effects.write(file, &working_dir)
+                }
                 Token::Word(word) => words.push(word.clone()),
                 Token::Write => writes = true,
                 Token::End => {}
@@ -38,7 +40,9 @@ pub(super) fn predict_effects(line: &str, working_dir: &Path) -> CommandEffects 
         match words.first().map(String::as_str) {
             None | Some("fi" | "done" | "}" | "set" | "exit" | ":" | "for" | "shopt") => {}
             Some("cd") => match words.get(1) {
-                Some(to) if !to.contains(['$', '~', '*']) && to != "-" => working_dir = working_dir.join(to),
+                Some(to) if !to.contains(['$', '~', '*']) && to != "-" => {
+                    working_dir = working_dir.join(to)
+                }
                 _ => return CommandEffects::anything(),
             },
             _ => effects.add(super::predict_for_command(&words, &working_dir)),

@@ -34,8 +34,9 @@ impl Units<'_> {
                 (true, if active == Some("inactive") { "started" } else { "reloaded" })
             }
         };
-        let differs =
-            |current: Option<bool>, wanted: Option<bool>| wanted.filter(|wanted| current != Some(*wanted));
+        let differs = |current: Option<bool>, wanted: Option<bool>| {
+            wanted.filter(|wanted| current != Some(*wanted))
+        };
         let flag = |current: Option<bool>| current.map_or_else(unknown, Value::Bool);
         let mut changes = Vec::new();
         if let Some(wanted) = differs(masked, desired.masked) {
@@ -221,7 +222,8 @@ impl Units<'_> {
             unit,
             &[("UnitFileState", if enabled { "enabled" } else { "disabled" })],
         )?;
-        if unit.property("UnitFileState") == "indirect" && self.are_also_units_enabled(name)? != enabled
+        if unit.property("UnitFileState") == "indirect"
+            && self.are_also_units_enabled(name)? != enabled
         {
             return Err(did_not_converge(name, "enabled", enabled));
         }

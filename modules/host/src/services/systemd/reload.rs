@@ -183,7 +183,9 @@ fn last_reload_time(manager: &Unit) -> Option<f64> {
     };
     let age = clock(rustix::time::ClockId::Monotonic) - since_boot.as_secs_f64();
     let reload_time = clock(rustix::time::ClockId::Realtime) - age;
-    (reported_time - 0.1..reported_time + 1.1).contains(&reload_time).then_some(reload_time.min(reported_time))
+    (reported_time - 0.1..reported_time + 1.1)
+        .contains(&reload_time)
+        .then_some(reload_time.min(reported_time))
 }
 
 /// A search for files that changed since a given time.
@@ -245,7 +247,8 @@ impl ChangeSearch {
             FileType::RegularFile => ctime(&target) < self.time,
             FileType::Directory => {
                 ctime(&target) < self.time
-                    && open(directory, name).is_ok_and(|opened| self.are_entries_older(opened, depth))
+                    && open(directory, name)
+                        .is_ok_and(|opened| self.are_entries_older(opened, depth))
             }
             _ => true,
         }

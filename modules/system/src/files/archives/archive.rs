@@ -85,7 +85,11 @@ pub enum Unpacked {
 /// # Errors
 /// The data is damaged, a member's path escapes the destination, or the host lacks a needed
 /// program.
-pub fn unpack(bytes: LargeContent, archive_name: &str, host: &mut Host) -> Result<Unpacked, ModuleError> {
+pub fn unpack(
+    bytes: LargeContent,
+    archive_name: &str,
+    host: &mut Host,
+) -> Result<Unpacked, ModuleError> {
     unpack_with_names(bytes, archive_name, host, &mut Vec::new())
 }
 
@@ -103,7 +107,8 @@ pub(super) fn unpack_with_names(
             members: parse_zip(bytes, archive_name, stored_names)?,
         }));
     }
-    let damaged = |e: std::io::Error| ModuleError::failed(format!("{archive_name} is damaged: {e}"));
+    let damaged =
+        |e: std::io::Error| ModuleError::failed(format!("{archive_name} is damaged: {e}"));
     let (handler, decompressed) = match &*bytes {
         [0x1f, 0x8b, ..] => (
             "TgzArchive",
@@ -135,10 +140,16 @@ fn read_limited(reader: impl Read) -> std::io::Result<LargeContent> {
 }
 
 /// Decompresses bzip2 data with the host's `bzip2` program.
-fn bunzip(bytes: LargeContent, archive_name: &str, host: &mut Host) -> Result<LargeContent, ModuleError> {
+fn bunzip(
+    bytes: LargeContent,
+    archive_name: &str,
+    host: &mut Host,
+) -> Result<LargeContent, ModuleError> {
     let command = Command { stdin: Some(bytes.into_vec()), ..Command::new(["bzip2", "-dc"]) };
     match host.query(&command) {
-        Ok(output) => Ok(output.require(&format!("unpacking {archive_name} with bzip2"))?.stdout.into()),
+        Ok(output) => {
+            Ok(output.require(&format!("unpacking {archive_name} with bzip2"))?.stdout.into())
+        }
         Err(_) => Err(Failure::new(format!(
             "{archive_name} is compressed with bzip2, which is not installed on this host"
         ))
@@ -189,7 +200,8 @@ fn parse_tar(
     archive_name: &str,
     stored_names: &mut Vec<PathBuf>,
 ) -> Result<Vec<Member>, ModuleError> {
-    let damaged = |e: std::io::Error| ModuleError::failed(format!("{archive_name} is damaged: {e}"));
+    let damaged =
+        |e: std::io::Error| ModuleError::failed(format!("{archive_name} is damaged: {e}"));
     let mut members = Vec::new();
     for entry in tar::Archive::new(Cursor::new(&**bytes)).entries().map_err(damaged)? {
         let mut entry = entry.map_err(damaged)?;
@@ -248,11 +260,13 @@ fn parse_zip(
     archive_name: &str,
     stored_names: &mut Vec<PathBuf>,
 ) -> Result<Vec<Member>, ModuleError> {
-    let damaged =
-        |e: zip::result::ZipError| ModuleError::failed(format!("{archive_name} cannot be unpacked: {e}"));
+    let damaged = |e: zip::result::ZipError| {
+        ModuleError::failed(format!("{archive_name} cannot be unpacked: {e}"))
+    };
     let mut archive = zip::ZipArchive::new(Cursor::new(bytes.clone())).map_err(damaged)?;
     // All files share one buffer; `parts` has each member's byte range in it.
-    let (mut file_contents, mut parts, mut members) = (Gathering::default(), Vec::new(), Vec::new());
+    let (mut file_contents, mut parts, mut members) =
+        (Gathering::default(), Vec::new(), Vec::new());
     for number in 0..archive.len() {
         let mut file = archive.by_index(number).map_err(damaged)?;
         let stored_name = zip_member_name(&file, &bytes).map_err(damaged)?;
@@ -278,8 +292,9 @@ fn parse_zip(
         let mode = mode.unwrap_or(if directory { 0o755 } else { 0o644 });
         members.push(Member { path, kind, mode, owner: None, modified: None });
     }
-    let file_contents =
-        file_contents.finish().map_err(|e| ModuleError::failed(format!("{archive_name} cannot be unpacked: {e}")))?;
+    let file_contents = file_contents
+        .finish()
+        .map_err(|e| ModuleError::failed(format!("{archive_name} cannot be unpacked: {e}")))?;
     for (member, part) in members.iter_mut().zip(parts) {
         if let Kind::File(content) = &mut member.kind {
             *content = file_contents.part(part);

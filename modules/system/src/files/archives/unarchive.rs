@@ -100,7 +100,8 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
         .into());
     }
     let mut stored_names = Vec::new();
-    let Unpacked::Archive(archive) = unpack_with_names(bytes, &archive_name, host, &mut stored_names)?
+    let Unpacked::Archive(archive) =
+        unpack_with_names(bytes, &archive_name, host, &mut stored_names)?
     else {
         return Err(Failure::new(format!("{archive_name} is not an archive"))
             .hint("the supported formats are zip and tar (plain, gzip, xz, zstd or bzip2)")
@@ -108,8 +109,13 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
     };
     let is_zip = archive.handler == "ZipArchive";
     let options = Options::parse(&args.extra_opts, is_zip, &archive_name)?;
-    let members =
-        selection::select_and_rename(archive.members, &stored_names, args, &options, &archive_name)?;
+    let members = selection::select_and_rename(
+        archive.members,
+        &stored_names,
+        args,
+        &options,
+        &archive_name,
+    )?;
     let names: Vec<Value> =
         members.iter().map(|member| Value::str(listed_member_name(member))).collect();
     for member in members {

@@ -184,8 +184,12 @@ fn copy_item(args: &Args, host: &mut Host, dest: &Path, item: Item) -> Result<()
         ItemKind::Link(target) => {
             let attributes = file_attributes(args, None);
             let entry = Some(Entry::Link(target));
-            let desired =
-                Desired { entry, mode: None, follow: attributes.follow && !args.remote_src, ..attributes };
+            let desired = Desired {
+                entry,
+                mode: None,
+                follow: attributes.follow && !args.remote_src,
+                ..attributes
+            };
             return host.files().converge(&path, &desired).map(|_| ());
         }
         ItemKind::File(content) => content,

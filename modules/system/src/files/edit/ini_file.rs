@@ -385,7 +385,12 @@ fn apply_edit(
             {
                 missing.remove(at);
                 message = "option changed";
-                body.push(format_option(args, name, value, entry.line_ending().unwrap_or(line_ending))?);
+                body.push(format_option(
+                    args,
+                    name,
+                    value,
+                    entry.line_ending().unwrap_or(line_ending),
+                )?);
             }
             (State::Present, true, _) if is_replaceable(&existing) => {
                 replace_at.get_or_insert(body.len());
@@ -436,7 +441,11 @@ fn terminate_last_line(entry: &mut Entry, line_ending: &str) {
 }
 
 /// Appends a section's heading to the entries.
-fn append_heading(entries: &mut Vec<Entry>, section: &str, line_ending: &str) -> Result<(), ModuleError> {
+fn append_heading(
+    entries: &mut Vec<Entry>,
+    section: &str,
+    line_ending: &str,
+) -> Result<(), ModuleError> {
     let heading = format!("[{}]{line_ending}", field(section, |c| c == ']')?);
     entries.last_mut().into_iter().for_each(|last| terminate_last_line(last, line_ending));
     entries.push(Entry::from_line(heading));

@@ -174,7 +174,11 @@ fn validate_args(args: &Args) -> Result<(), ModuleError> {
         true => Err(ModuleError::failed(format!("parameters are mutually exclusive: {names}"))),
         false => Ok(()),
     };
-    reject_both(args.insertbefore.is_some(), args.insertafter.is_some(), "insertbefore|insertafter")?;
+    reject_both(
+        args.insertbefore.is_some(),
+        args.insertafter.is_some(),
+        "insertbefore|insertafter",
+    )?;
     reject_both(args.regexp.is_some(), args.search_string.is_some(), "regexp|search_string")?;
     reject_both(args.backrefs, args.search_string.is_some(), "backrefs|search_string")?;
     match args.state {
@@ -317,7 +321,9 @@ fn strip_trailing_cr(text: &str) -> &str {
 fn with_line_endings(wanted: &[&str], line_ending: &str) -> Vec<String> {
     wanted
         .iter()
-        .map(|text| if text.ends_with('\r') { format!("{text}\n") } else { format!("{text}{line_ending}") })
+        .map(|text| {
+            if text.ends_with('\r') { format!("{text}\n") } else { format!("{text}{line_ending}") }
+        })
         .collect()
 }
 
@@ -346,7 +352,10 @@ fn ensure_line(
             let expanded_line = expanded_line.as_deref().map(wanted_lines);
             let wanted = expanded_line.as_ref().unwrap_or(&task_lines);
             let existing_ending = &lines[at][bare(&lines[at]).len()..];
-            let new = with_line_endings(wanted, if existing_ending.is_empty() { line_ending } else { existing_ending });
+            let new = with_line_endings(
+                wanted,
+                if existing_ending.is_empty() { line_ending } else { existing_ending },
+            );
             // For a multi-line value, the match may be on any of its lines.
             let is_present_at = |from: usize| lines.get(from..from + new.len()) == Some(&new);
             if (at.saturating_sub(new.len() - 1)..=at).any(is_present_at) {

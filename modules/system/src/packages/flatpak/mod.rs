@@ -74,12 +74,17 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
             _ => continue,
         };
         let present = args.state != State::Absent;
-        let state_value = |existing: bool| if existing { Value::str("installed") } else { Value::Null };
-        let after = if action == Action::Update { Value::str("the newest") } else { state_value(present) };
+        let state_value =
+            |existing: bool| if existing { Value::str("installed") } else { Value::Null };
+        let after =
+            if action == Action::Update { Value::str("the newest") } else { state_value(present) };
         let command = command(args, verb, &wanted);
         lines.push(command.line());
-        let change =
-            Change::new(action, kind, wanted.label.as_str()).field("state", state_value(existing), after);
+        let change = Change::new(action, kind, wanted.label.as_str()).field(
+            "state",
+            state_value(existing),
+            after,
+        );
         host.perform_change(change, Value::Bool(present), |host| {
             host.run_unrecorded(&[command])?;
             if list_refs(args, &["list"], host)?.iter().any(|line| wanted.matches_line(line))

@@ -99,13 +99,15 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
         _ => Action::Update,
     };
     let mut change = Change::new(action, "diversion", path.as_str());
-    let field_value =
-        |d: &Option<Diversion>, getter: fn(&Diversion) -> &String| d.as_ref().map(|d| getter(d).clone());
+    let field_value = |d: &Option<Diversion>, getter: fn(&Diversion) -> &String| {
+        d.as_ref().map(|d| getter(d).clone())
+    };
     for (name, getter) in
         [("divert", (|d| &d.divert) as fn(&Diversion) -> &String), ("holder", |d| &d.holder)]
     {
         if field_value(&existing, getter) != field_value(&wanted, getter) {
-            change = change.field(name, field_value(&existing, getter), field_value(&wanted, getter));
+            change =
+                change.field(name, field_value(&existing, getter), field_value(&wanted, getter));
         }
     }
     let lines: Vec<String> = steps.iter().map(Command::line).collect();

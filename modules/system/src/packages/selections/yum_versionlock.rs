@@ -80,7 +80,9 @@ fn lock_matches(line: &str, name: &str) -> bool {
         .map_or(line, |(_, rest)| rest);
     let mut parts = without_epoch.rsplitn(3, '-');
     let package = parts.nth(2).unwrap_or(without_epoch);
-    [package, without_epoch, line].into_iter().any(|text| matches(name.trim_end_matches(".*"), text))
+    [package, without_epoch, line]
+        .into_iter()
+        .any(|text| matches(name.trim_end_matches(".*"), text))
 }
 
 #[cfg(test)]

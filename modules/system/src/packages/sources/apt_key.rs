@@ -85,8 +85,8 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
     }
     let after = fingerprints(host, &keyring_paths)?;
     let outcome = Outcome::new().with("before", before).with("after", after.clone());
-    let long_id =
-        first_fingerprint.map(|fingerprint| fingerprint[fingerprint.len().saturating_sub(16)..].to_string());
+    let long_id = first_fingerprint
+        .map(|fingerprint| fingerprint[fingerprint.len().saturating_sub(16)..].to_string());
     let normalized_id = id.map(plain_id).or(long_id).unwrap_or_default();
     let id_suffix = |n: usize| {
         normalized_id.get(normalized_id.len().saturating_sub(n)..).unwrap_or_default().to_string()

@@ -69,8 +69,11 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
     }
     let import_keys_flag = args.auto_import_keys.then_some("--gpg-auto-import-keys");
     let refresh = |alias: Option<&str>, host: &mut Host| -> Result<(), ModuleError> {
-        let words =
-            ["zypper", "--non-interactive"].into_iter().chain(import_keys_flag).chain(["refresh"]).chain(alias);
+        let words = ["zypper", "--non-interactive"]
+            .into_iter()
+            .chain(import_keys_flag)
+            .chain(["refresh"])
+            .chain(alias);
         host.execute(&Command::new(words).whole())?
             .map(|output| output.require("zypper refresh failed"))
             .transpose()

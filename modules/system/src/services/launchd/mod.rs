@@ -82,8 +82,7 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
     if is_predicted {
         let is_running =
             current.as_str() != Some("stopped") && current.as_str() != Some("unloaded");
-        let pid =
-            if is_running { Value::unknown("the service's PID") } else { Value::str("-") };
+        let pid = if is_running { Value::unknown("the service's PID") } else { Value::str("-") };
         status.extend([
             ("current_state", current),
             ("current_pid", pid),
@@ -148,7 +147,8 @@ fn run_launchctl(
 ) -> Result<(), ModuleError> {
     let Some((last, first)) = commands.split_last() else { return Ok(()) };
     let command = |[verb, operand]: &[String; 2]| Command::new(["launchctl", verb, operand]);
-    let error_context = |[verb, operand]: &[String; 2]| format!("`launchctl {verb} {operand}` failed");
+    let error_context =
+        |[verb, operand]: &[String; 2]| format!("`launchctl {verb} {operand}` failed");
     for step in first {
         host.perform(&command(step).whole())?
             .map(|output| output.require(&error_context(step)))

@@ -49,8 +49,10 @@ impl Git<'_> {
             name.starts_with("refs/heads/")
                 || name.starts_with("refs/tags/") && !name.ends_with("^{}")
         };
-        let changed_refs: Vec<&(String, String)> =
-            remote_refs.iter().filter(|pair| is_ref(&pair.0) && !existing_refs.contains(pair)).collect();
+        let changed_refs: Vec<&(String, String)> = remote_refs
+            .iter()
+            .filter(|pair| is_ref(&pair.0) && !existing_refs.contains(pair))
+            .collect();
         let head_ref = self.query(host, &["symbolic-ref", "--quiet", "HEAD"])?.success_text();
         let after = remote_refs
             .iter()
@@ -146,8 +148,11 @@ impl Git<'_> {
             return Ok(Vec::new());
         }
         host.run_unrecorded(&[self.fetch_command(&[&self.tracking_refspec()])])?;
-        let exclusions: String =
-            remote_refs.iter().chain(&tracking_refs).map(|(_, commit)| format!("^{commit}\n")).collect();
+        let exclusions: String = remote_refs
+            .iter()
+            .chain(&tracking_refs)
+            .map(|(_, commit)| format!("^{commit}\n"))
+            .collect();
         let max_count = format!("--max-count={}", MAX_LISTED + 1);
         let words = ["log", "--ignore-missing", "--stdin", "--format=%h %s", &max_count]
             .into_iter()

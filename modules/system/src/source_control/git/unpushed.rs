@@ -64,7 +64,8 @@ impl Git<'_> {
             return Ok(Vec::new());
         }
         // Exclude the commits that the remote has now, and those that it had at the last fetch.
-        let exclusions: String = remote_refs.iter().map(|(_, commit)| format!("^{commit}\n")).collect();
+        let exclusions: String =
+            remote_refs.iter().map(|(_, commit)| format!("^{commit}\n")).collect();
         let exclude_option = branch.map(|branch| format!("--exclude={branch}"));
         let max_count = format!("--max-count={}", MAX_LISTED + 1);
         let mut words = vec!["log", "--ignore-missing", "--stdin", "--format=%h %s", &max_count];
@@ -245,7 +246,8 @@ impl Git<'_> {
         };
         host.query(&scratch_git(&["init", "--quiet", "--bare", "."]))?.require(&error_context)?;
         let url = self.repo_url.url.as_str();
-        let name = remote_refs.iter().find(|(name, commit)| commit == after && name.starts_with("refs/"));
+        let name =
+            remote_refs.iter().find(|(name, commit)| commit == after && name.starts_with("refs/"));
         let name = name.map_or(after, |(name, _)| name.trim_end_matches("^{}"));
         let fetch_output = host.query(&scratch_git(&[
             "fetch",

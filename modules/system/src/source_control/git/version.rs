@@ -88,8 +88,9 @@ impl Git<'_> {
     ) -> Result<(String, bool), ModuleError> {
         let wanted = self.resolve_version(remote_refs);
         let version = self.args.version.as_str();
-        let is_advertised =
-            wanted.as_ref().is_ok_and(|(commit, _)| remote_refs.iter().any(|(_, known)| known == commit));
+        let is_advertised = wanted
+            .as_ref()
+            .is_ok_and(|(commit, _)| remote_refs.iter().any(|(_, known)| known == commit));
         if is_advertised || version.starts_with('-') {
             return wanted;
         }

@@ -24,7 +24,8 @@ pub(crate) fn query(command: &Command, host: &mut Host) -> Result<Output, Module
     let combined_output = format!("{}{}", output.text(), output.errors());
     if combined_output.contains("Connection failed") {
         return Err(host.defer_failure(
-            Failure::new(format!("gluster: {}", combined_output.trim())).hint("is glusterd started?"),
+            Failure::new(format!("gluster: {}", combined_output.trim()))
+                .hint("is glusterd started?"),
         ));
     }
     Ok(output)

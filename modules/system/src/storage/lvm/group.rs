@@ -125,7 +125,8 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
             );
         }
         wanted.sort();
-        let physical_volumes: Vec<&String> = physical_volumes.iter().map(|(name, _)| name).collect();
+        let physical_volumes: Vec<&String> =
+            physical_volumes.iter().map(|(name, _)| name).collect();
         let sets_autoactivation =
             args.vg_options.as_ref().is_some_and(|options| options.contains("--setautoactivation"));
         let disable_autoactivation = current == Value::Null
@@ -134,7 +135,9 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
             && supports_autoactivation(host)?;
         let devices_to_wipe = check_devices(
             args,
-            wanted.iter().filter(|name| !physical_volumes.contains(name) && !existing.contains(name)),
+            wanted
+                .iter()
+                .filter(|name| !physical_volumes.contains(name) && !existing.contains(name)),
             host,
         )?;
         let build_commands = |before: &Value| {

@@ -127,10 +127,13 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
     };
     let mut existing = read_volume(&args.vg, name, host)?;
     // Use the size planned by earlier tasks, if any.
-    if let (Some(existing), Some(size)) = (&mut existing, planned_size.as_ref().and_then(Value::as_int)) {
+    if let (Some(existing), Some(size)) =
+        (&mut existing, planned_size.as_ref().and_then(Value::as_int))
+    {
         existing.size = u64::try_from(size).unwrap_or(0);
     }
-    let present = planned_size.map_or(existing.is_some(), |planned_size| planned_size != Value::Null);
+    let present =
+        planned_size.map_or(existing.is_some(), |planned_size| planned_size != Value::Null);
     if args.state == State::Absent {
         if present && !args.force {
             let message = format!("Sorry, no removal of logical volume {name} without force=true.");

@@ -4,7 +4,7 @@ use super::select::{case_folded, dict_to_tuples};
 use crate::template::values::call_arguments::{Call, DataFilter, ValueFilter};
 use crate::template::values::comparison;
 use crate::template::values::containers::{list, pairs};
-use crate::template::values::convert::{to_plain_data, list_of};
+use crate::template::values::convert::{list_of, to_plain_data};
 use crate::template::values::errors::template_error;
 use minijinja::value::Tuple;
 use minijinja::{Error, Value as JinjaValue};

@@ -5,7 +5,7 @@ use crate::diagnostic::{Diagnostic, Kind};
 use crate::template::scope::omit::is_omitted;
 use crate::template::values::call_arguments::{Call, ValueFilter, int};
 use crate::template::values::containers::list;
-use crate::template::values::convert::{to_plain_data, list_of, python_type, text_of, to_jinja};
+use crate::template::values::convert::{list_of, python_type, text_of, to_jinja, to_plain_data};
 use crate::template::values::errors::{record_missing_variable, template_error};
 use crate::template::values::sequences::{self, items, tuple};
 use crate::template::values::{comparison, limits};
@@ -114,8 +114,11 @@ fn subelements(call: &Call) -> Result<JinjaValue, Error> {
         other @ Value::List(_) => list_of(&other)?,
         _ => return Err(template_error("subelements must be a list or a string")),
     };
-    let pairs =
-        subelements::subelements(&to_plain_data(&call.value)?, &path, call.flag(1, "skip_missing")?)?;
+    let pairs = subelements::subelements(
+        &to_plain_data(&call.value)?,
+        &path,
+        call.flag(1, "skip_missing")?,
+    )?;
     Ok(rows_to_tuples(pairs.into_iter().map(|pair| Vec::from(pair.map(to_jinja))).collect()))
 }
 

@@ -161,11 +161,15 @@ fn random(call: &Call) -> Result<JinjaValue, Error> {
     if let Some(end) =
         integers::from_jinja(&call.value).or_else(|| call.value.as_i64().map(BigInt::from))
     {
-        let start =
-            match call.positional.first().or(call.by_name("start")).and_then(integers::from_jinja) {
-                Some(start) => start,
-                None => call.int(0, "start")?.unwrap_or(0).into(),
-            };
+        let start = match call
+            .positional
+            .first()
+            .or(call.by_name("start"))
+            .and_then(integers::from_jinja)
+        {
+            Some(start) => start,
+            None => call.int(0, "start")?.unwrap_or(0).into(),
+        };
         let step = BigInt::from(call.int(1, "step")?.filter(|step| *step != 0).unwrap_or(1));
         let count =
             Integer::div_ceil(&(end - &start), &step).to_biguint().filter(|count| !count.is_zero());

@@ -59,7 +59,7 @@ fn sublist<'v, 'p>(
         return Ok(Ok(std::slice::from_ref(current)));
     }
     let key = path.last().map(ToString::to_string).unwrap_or_default();
-    current.as_list()
-        .map(Ok)
-        .ok_or_else(|| template_error(format!("the key {key} should point to a list, got '{current}'")))
+    current.as_list().map(Ok).ok_or_else(|| {
+        template_error(format!("the key {key} should point to a list, got '{current}'"))
+    })
 }

@@ -4,7 +4,7 @@
 use crate::source::Place;
 use crate::template::scope::omit::without_omitted;
 use crate::template::values::call_arguments::{Call, DataFilter};
-use crate::template::values::convert::{to_plain_data, data};
+use crate::template::values::convert::{data, to_plain_data};
 use crate::template::values::errors::template_error;
 use crate::template::values::frame::{Frame, use_volatile};
 use crate::template::values::taint;
@@ -167,7 +167,9 @@ fn password_and_vault_id(call: &Call, vault_id_positions: [usize; 2]) -> Result<
             )));
         }
     };
-    let id = call.text(vault_id_positions[0], "vault_id")?.or(call.text(vault_id_positions[1], "vaultid")?);
+    let id = call
+        .text(vault_id_positions[0], "vault_id")?
+        .or(call.text(vault_id_positions[1], "vaultid")?);
     let id = id.unwrap_or_else(|| DEFAULT_FILTER_VAULT_ID.into());
     Ok(Secret { id: if id.is_empty() { DEFAULT_ID.into() } else { id }, password })
 }

@@ -1,6 +1,6 @@
 //! Python's format specifications, such as `>8.2f`. The `%` operator is built on them too.
 
-use crate::template::values::convert::{to_plain_data, python_type, repr, text_of};
+use crate::template::values::convert::{python_type, repr, text_of, to_plain_data};
 use crate::template::values::errors::template_error;
 use crate::template::values::{integers, limits, unicode};
 use minijinja::{Error, Value as JinjaValue};

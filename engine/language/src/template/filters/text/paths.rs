@@ -3,7 +3,7 @@
 use super::{patterns, windows_paths};
 use crate::environment;
 use crate::template::values::call_arguments::{Call, DataFilter, ValueFilter};
-use crate::template::values::convert::{to_plain_data, list_of};
+use crate::template::values::convert::{list_of, to_plain_data};
 use crate::template::values::errors::{from_diagnostic, template_error};
 use crate::template::values::{frame, sequences};
 use minijinja::{Error, Value as JinjaValue};

@@ -1,7 +1,7 @@
 //! Formats text as Python does with `%`.
 
 use super::format_spec::{self, Spec, take, take_size};
-use crate::template::values::convert::{to_plain_data, python_type};
+use crate::template::values::convert::{python_type, to_plain_data};
 use crate::template::values::errors::template_error;
 use crate::template::values::{integers, limits, sequences};
 use minijinja::value::ValueKind;

@@ -25,7 +25,9 @@ pub(crate) const FILTERS: &[(&str, DataFilter)] = &[
         let text = v.to_string();
         let max_splits = c.limit(1, "maxsplit")?;
         Ok(Value::list(
-            split(&text, c.text(0, "sep")?.as_deref(), max_splits, false)?.into_iter().map(Value::str),
+            split(&text, c.text(0, "sep")?.as_deref(), max_splits, false)?
+                .into_iter()
+                .map(Value::str),
         ))
     }),
     ("lines", |v, _| Ok(Value::list(v.to_string().lines().map(Value::str)))),

@@ -63,7 +63,8 @@ pub(super) fn call(bytes: &[u8], method: &str, call: &Call) -> Result<JinjaValue
             let to_text_argument = |value: &JinjaValue| {
                 convert(value, |value| Some(bytes_to_text(value.as_bytes()?).into()))
             };
-            let positional = call.positional.iter().map(to_text_argument).collect::<Result<_, _>>()?;
+            let positional =
+                call.positional.iter().map(to_text_argument).collect::<Result<_, _>>()?;
             let named = call
                 .named
                 .iter()

@@ -4,7 +4,7 @@ use crate::template::filters::text::{charset, strings};
 use crate::template::scope::omit::is_omitted;
 use crate::template::values::call_arguments::Call;
 use crate::template::values::containers::{dict, list, pairs};
-use crate::template::values::convert::{to_plain_data, python_type, text_of};
+use crate::template::values::convert::{python_type, text_of, to_plain_data};
 use crate::template::values::errors::template_error;
 use crate::template::values::sequences::{self, tuple};
 use crate::template::values::{limits, unicode};
@@ -62,7 +62,9 @@ pub(super) fn call(text: &str, method: &str, call: &Call) -> Result<JinjaValue, 
         "find" | "rfind" | "index" | "rindex" => find(text, method, call)?,
         "count" => {
             let substring = call.required_text(0, "sub")?;
-            searched_part(text, call)?.map_or(0, |(_, part)| part.matches(&substring).count()).into()
+            searched_part(text, call)?
+                .map_or(0, |(_, part)| part.matches(&substring).count())
+                .into()
         }
         "startswith" | "endswith" => has_affix(text, method, call)?.into(),
         "removeprefix" => {

@@ -61,7 +61,10 @@ fn connect<'a>(
 ) -> services::Result<Api<'a>> {
     let mut failure: Option<Failure> = None;
     for auth_options in logins {
-        match (Account::find(auth_options, environment).and_then(|account| account.vault(url)), failure) {
+        match (
+            Account::find(auth_options, environment).and_then(|account| account.vault(url)),
+            failure,
+        ) {
             (Ok(api), _) => return Ok(api),
             (Err(first), None) => failure = Some(*first),
             (Err(next), Some(first)) => failure = Some(first.note(next.summary)),
@@ -80,7 +83,9 @@ pub(super) fn secrets(request: &Request<'_>) -> Result<Vec<Value>, Error> {
     let logins = logins(&settings)?;
     let identity: Vec<_> = logins
         .iter()
-        .map(|auth_options| (&auth_options.source, auth_options.fields.iter().collect::<BTreeMap<_, _>>()))
+        .map(|auth_options| {
+            (&auth_options.source, auth_options.fields.iter().collect::<BTreeMap<_, _>>())
+        })
         .collect();
     let mut out = Vec::new();
     for term in request.texts() {

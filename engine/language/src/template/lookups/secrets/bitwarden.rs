@@ -34,7 +34,9 @@ impl Bitwarden<'_> {
         args.extend(self.organization.iter().flat_map(|id| ["--organizationid", id.as_str()]));
         args.push("--nointeraction");
         let output = match self.program.stdout(&args)? {
-            Err(failure) if args.first() == Some(&"get") && stderr_contains(&failure, "Not found.") => {
+            Err(failure)
+                if args.first() == Some(&"get") && stderr_contains(&failure, "Not found.") =>
+            {
                 return Ok(Vec::new());
             }
             response => stdout_or_error(response)?,

@@ -96,7 +96,11 @@ pub(super) fn secrets(request: &Request<'_>) -> Result<Vec<Value>, Error> {
         );
         let identity = format!(
             "{:?} {:?} {:?} {:?} {:?}",
-            auth_options.kind, auth_options.file, auth_options.contents, auth_options.email, auth_options.token
+            auth_options.kind,
+            auth_options.file,
+            auth_options.contents,
+            auth_options.email,
+            auth_options.token
         );
         let outcome =
             cached_response(request, &format!("google {default_url} {path} {identity}"), || {

@@ -49,9 +49,10 @@ impl Rewriter<'_> {
     /// last parameters.
     pub(super) fn wrap_macro(&mut self, definition: &Spanned<Macro<'_>>) {
         let span = definition.span();
-        let (Some(header), Some(footer)) =
-            (self.enclosing_tag(span.start_offset as usize), self.enclosing_tag(span.end_offset as usize))
-        else {
+        let (Some(header), Some(footer)) = (
+            self.enclosing_tag(span.start_offset as usize),
+            self.enclosing_tag(span.end_offset as usize),
+        ) else {
             return;
         };
         let is_special = |name: &str| matches!(name, "varargs" | "kwargs");

@@ -275,7 +275,8 @@ impl<'s> Rewriter<'s> {
             .tokens
             .iter()
             .find(|(token, start, _)| matches!(token, Token::BlockEnd) && *start >= to);
-        let (Some((first, last)), Some((_, close_start, close_end))) = (self.enclosing_tag(from), closing)
+        let (Some((first, last)), Some((_, close_start, close_end))) =
+            (self.enclosing_tag(from), closing)
         else {
             return;
         };

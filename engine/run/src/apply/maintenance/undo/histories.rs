@@ -72,7 +72,8 @@ impl HostHistory {
         tried_users: &BTreeSet<String>,
         may_need_root: bool,
     ) -> Option<(String, bool)> {
-        let run_users = self.runs_with_undo_data().flat_map(|run| &run.ends).flat_map(|end| &end.users);
+        let run_users =
+            self.runs_with_undo_data().flat_map(|run| &run.ends).flat_map(|end| &end.users);
         let required_users =
             self.users.iter().flat_map(|(_, user_history)| &user_history.users).chain(run_users);
         let mut candidates = required_users
@@ -91,7 +92,8 @@ impl HostHistory {
 
     /// Returns the runs that are recorded only in a ledger.
     pub(super) fn ledger_only_runs(&self) -> Vec<&LedgerRun> {
-        let finished_run_ids = self.runs_with_undo_data().flat_map(|run| &run.ends).map(|end| &end.run);
+        let finished_run_ids =
+            self.runs_with_undo_data().flat_map(|run| &run.ends).map(|end| &end.run);
         let known_ids: BTreeSet<&String> =
             self.runs_with_undo_data().map(|run| &run.id).chain(finished_run_ids).collect();
         let recorded = self.users.iter().flat_map(|(_, user_history)| &user_history.recorded);
@@ -114,7 +116,8 @@ impl HostHistory {
 
     /// Returns true if the latest run, ignoring applies that did nothing, is an unfinished undo.
     pub(super) fn ends_with_unfinished_undo(&self) -> bool {
-        let significant = self.runs_with_undo_data().filter(|run| run.is_undo || run.is_significant());
+        let significant =
+            self.runs_with_undo_data().filter(|run| run.is_undo || run.is_significant());
         significant.max_by_key(|run| run.started).is_some_and(StoredRun::is_unfinished_undo)
     }
 

@@ -128,7 +128,12 @@ impl HandlerTable {
         let number = self.entries.len();
         let (group, position) = self.place_at_end(step, number);
         self.unindexed.push(number);
-        self.entries.push(Entry { step: with_handler_number(step, number), name: None, group, position });
+        self.entries.push(Entry {
+            step: with_handler_number(step, number),
+            name: None,
+            group,
+            position,
+        });
     }
 
     /// Makes the handler `number` the last one, and returns its group and position.

@@ -335,8 +335,13 @@ pub(crate) fn record_assignments(
 
 /// Notes a failure that would stop the host in an apply. `message` holds no secret.
 pub(super) fn note_failure(ctx: &TaskContext<'_>, message: &str) {
-    if let Some(inspector) =
-        ctx.run.more_settings.offline.inspector.as_deref().filter(|inspector| inspector.covers(ctx.host))
+    if let Some(inspector) = ctx
+        .run
+        .more_settings
+        .offline
+        .inspector
+        .as_deref()
+        .filter(|inspector| inspector.covers(ctx.host))
     {
         let (name, place) = (&ctx.name.name, &ctx.name.place);
         inspector.notes.add(format!("an apply would stop at `{name}` ({place}): {message}"));

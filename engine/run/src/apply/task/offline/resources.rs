@@ -63,7 +63,8 @@ pub(super) fn declare(
         });
     }
     let settings = attributes::normalize(ctx, scope, module, args);
-    let mut task = DeclarationBuilder { ctx, scope, module, settings, error, declarations: Vec::new() };
+    let mut task =
+        DeclarationBuilder { ctx, scope, module, settings, error, declarations: Vec::new() };
     let definition = modules::registry::find(module);
     if reports_facts(module) || modules::registry::only_reads(module) {
         task.declare_probe();

@@ -130,7 +130,10 @@ impl<'a> Attempt<'a> {
             let ellipsis = if names.len() > MAX_NAMED_ENTRIES { ", …" } else { "" };
             names.truncate(MAX_NAMED_ENTRIES);
             if !names.is_empty() {
-                return Err(Obstacle::Reason(format!("it contains {}{ellipsis}", names.join(", "))));
+                return Err(Obstacle::Reason(format!(
+                    "it contains {}{ellipsis}",
+                    names.join(", ")
+                )));
             }
         }
         self.require_removable(kind, &shown_path(path))?;

@@ -130,9 +130,9 @@ fn converge(args: &Args, added: &AddedArgs, host: &mut Host) -> Result<Outcome, 
         (false, _) => "archive",
     };
     // Like Ansible, do not list the directories of a zip archive.
-    let member_names = members
-        .iter()
-        .filter(|(_, member)| sources.format != OutputFormat::Zip || member.kind != Kind::Directory);
+    let member_names = members.iter().filter(|(_, member)| {
+        sources.format != OutputFormat::Zip || member.kind != Kind::Directory
+    });
     let archived: Vec<PathBuf> = member_names.map(|(path, _)| path.clone()).collect();
     let outcome = Outcome::new()
         .with("archived", list(&archived))
@@ -152,7 +152,11 @@ fn converge(args: &Args, added: &AddedArgs, host: &mut Host) -> Result<Outcome, 
 impl Sources {
     /// Expands the task's path patterns and sorts the results into existing, missing and excluded
     /// paths. Fails if no path results, unless the archive exists already.
-    fn from_args(args: &Args, format: OutputFormat, host: &mut Host) -> Result<Sources, ModuleError> {
+    fn from_args(
+        args: &Args,
+        format: OutputFormat,
+        host: &mut Host,
+    ) -> Result<Sources, ModuleError> {
         let mut sources = Sources {
             format,
             expanded: Vec::new(),
@@ -274,8 +278,10 @@ impl Sources {
                 (Some(ancestor), Some(name)) => host.files().followed(ancestor)?.join(name),
                 _ => host.files().followed(&target)?,
             };
-            let is_dir =
-                host.files().stat(&resolved_target)?.is_some_and(|stat| stat.kind == FileKind::Directory);
+            let is_dir = host
+                .files()
+                .stat(&resolved_target)?
+                .is_some_and(|stat| stat.kind == FileKind::Directory);
             if !is_dir
                 && host
                     .files()
@@ -388,7 +394,8 @@ fn read_member(
         stat => stat,
     };
     let Some(stat) = stat else { return Ok(None) };
-    let vanished_error = || Failure::new(format!("{} cannot be read: it no longer exists", path.display()));
+    let vanished_error =
+        || Failure::new(format!("{} cannot be read: it no longer exists", path.display()));
     let kind = match stat.kind {
         FileKind::File => Kind::File(host.files().read_large(path)?.ok_or_else(vanished_error)?),
         FileKind::Directory => Kind::Directory,
@@ -471,7 +478,9 @@ fn has_same_members(sources: &Sources, members: &[&Member], old: &Unpacked) -> b
     // Zip archives store neither owners nor exact times.
     let members_match = |left: &Member, right: &Member| {
         let metadata_matches = sources.format == OutputFormat::Zip
-            || left.owner == right.owner && left.modified == right.modified && left.mode == right.mode;
+            || left.owner == right.owner
+                && left.modified == right.modified
+                && left.mode == right.mode;
         left.path == right.path && left.kind == right.kind && metadata_matches
     };
     let mut new_members: Vec<&Member> = members.to_vec();

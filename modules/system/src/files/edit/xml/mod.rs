@@ -254,7 +254,10 @@ fn run_operation(
         ));
     }
     if let Some(content_kind) = args.content {
-        return Ok((add_matched_content(content_kind, editor, expression, outcome)?, Operation::Query));
+        return Ok((
+            add_matched_content(content_kind, editor, expression, outcome)?,
+            Operation::Query,
+        ));
     }
     if args.state == State::Absent {
         editor.delete(expression)?;

@@ -85,7 +85,9 @@ pub(super) fn parse(text: &str) -> Result<Query, Error> {
     let query = parser.pipe()?;
     match parser.tokens.get(parser.cursor) {
         None => Ok(query),
-        Some(token) => Err(template_error(format!("json_query cannot parse {text} after {token:?}"))),
+        Some(token) => {
+            Err(template_error(format!("json_query cannot parse {text} after {token:?}")))
+        }
     }
 }
 
