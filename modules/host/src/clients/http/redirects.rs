@@ -19,7 +19,7 @@ pub(super) fn next_request(
         (Redirects::All, 302 | 303) => original.method != "HEAD",
         (Redirects::All, 307 | 308) => false,
         // As in Python's `urllib`, a followed redirect always uses `GET`.
-        (Redirects::Plain, 301..=303) => is_get_or_head || original.method == "POST",
+        (Redirects::Plain, 301..=303) if is_get_or_head || original.method == "POST" => true,
         (Redirects::Plain, 307 | 308) if is_get_or_head => true,
         _ => return None,
     };
@@ -170,5 +170,15 @@ mod tests {
                 .method,
             "GET"
         );
+    }
+
+    #[test]
+    fn plain_redirects_do_not_resend_writes() {
+        for method in ["PUT", "DELETE", "PATCH"] {
+            let request = Request { method: method.into(), redirects: Redirects::Plain, ..Request::get("https://a/x") };
+            for status in [301, 302, 303, 307, 308] {
+                assert!(next_request(&request, status, Some("/y")).is_none(), "{method} {status}");
+            }
+        }
     }
 }
