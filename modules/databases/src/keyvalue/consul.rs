@@ -210,7 +210,14 @@ fn read(args: &Args, host: &mut Host) -> Result<Vec<Json>, ModuleError> {
     let response = host.question(&build_request(args, "GET", &[]))?;
     match response.status {
         Some(404) => Ok(Vec::new()),
-        Some(200) => Ok(serde_json::from_slice(&response.body).unwrap_or_default()),
+        Some(200) if response.body.is_empty() => Ok(Vec::new()),
+        Some(200) => match serde_json::from_slice::<Option<Vec<Json>>>(&response.body) {
+            Ok(entries) => Ok(entries.unwrap_or_default()),
+            Err(error) => Err(host.defer_failure(Failure::new(format!(
+                "Consul's response for {} is not a JSON list: {error}",
+                args.key
+            )))),
+        },
         _ => Err(host.defer_failure(response_failure(&response, "read", &args.key))),
     }
 }
@@ -361,5 +368,13 @@ mod tests {
             (request.url.as_str(), request.ca_path),
             ("https://localhost:8500/v1/kv/a%20b", Some("/ca.pem".into()))
         );
+    }
+
+    #[test]
+    fn a_malformed_response_is_not_a_missing_key() {
+        let server = Server::start(&[("/v1/kv/web", "200 OK", "<html>")]);
+        let args = json!({"key": "web", "state": "absent", "host": "127.0.0.1", "port": port(&server)});
+        let output = Bench::new().failure(&MODULE, args);
+        assert!(output.starts_with("Consul's response for web is not a JSON list"), "{output}");
     }
 }
