@@ -134,9 +134,34 @@ pub(super) fn unpack_with_names(
     Ok(Unpacked::File(decompressed))
 }
 
-/// Reads a stream to its end, cutting it off at `MAX_UNPACKED_BYTES` bytes.
+/// Reads a stream to its end. Fails if it is longer than `MAX_UNPACKED_BYTES`.
 fn read_limited(reader: impl Read) -> std::io::Result<LargeContent> {
-    LargeContent::read(reader.take(MAX_UNPACKED_BYTES))
+    LargeContent::read(LimitedReader::new(reader, MAX_UNPACKED_BYTES))
+}
+
+/// A reader that fails if its stream exceeds a limit, whereas `Read::take` would truncate it.
+struct LimitedReader<R> {
+    reader: R,
+    max_bytes: u64,
+    bytes_read: u64,
+}
+
+impl<R> LimitedReader<R> {
+    fn new(reader: R, max_bytes: u64) -> Self {
+        Self { reader, max_bytes, bytes_read: 0 }
+    }
+}
+
+impl<R: Read> Read for LimitedReader<R> {
+    fn read(&mut self, buffer: &mut [u8]) -> std::io::Result<usize> {
+        let length = self.reader.read(buffer)?;
+        self.bytes_read += length as u64;
+        if self.bytes_read > self.max_bytes {
+            let message = format!("unpacked data exceeds the limit of {} bytes", self.max_bytes);
+            return Err(std::io::Error::other(message));
+        }
+        Ok(length)
+    }
 }
 
 /// Decompresses bzip2 data with the host's `bzip2` program.
@@ -279,11 +304,11 @@ fn parse_zip(
         let kind = match (directory, link) {
             (true, _) => Kind::Directory,
             (false, true) => Kind::Link(PathBuf::from(
-                std::io::read_to_string((&mut file).take(MAX_LINK_TARGET_BYTES))
+                std::io::read_to_string(LimitedReader::new(&mut file, MAX_LINK_TARGET_BYTES))
                     .map_err(damaged_error)?,
             )),
             (false, false) => {
-                std::io::copy(&mut (&mut file).take(MAX_UNPACKED_BYTES), &mut file_contents)
+                std::io::copy(&mut LimitedReader::new(&mut file, MAX_UNPACKED_BYTES), &mut file_contents)
                     .map_err(damaged_error)?;
                 Kind::File(LargeContent::default())
             }
@@ -416,5 +441,12 @@ mod tests {
             after_link("h", Kind::Hard("l".into())).unwrap()[1].kind,
             Kind::Link("/etc".into())
         );
+    }
+
+    #[test]
+    fn data_over_the_limit_is_refused() {
+        let read = |limit| std::io::read_to_string(LimitedReader::new(Cursor::new("four"), limit));
+        assert_eq!(read(4).unwrap(), "four");
+        assert_eq!(read(3).unwrap_err().to_string(), "unpacked data exceeds the limit of 3 bytes");
     }
 }
