@@ -209,12 +209,14 @@ impl Parser {
         let Some(operators) = OPERATORS.get(level) else { return self.operand() };
         // Only `|` binds tighter than unary minus.
         if level + 1 == OPERATORS.len() && self.take("-") {
-            return Ok(Expression::Minus(Box::new(self.binary(level)?)));
+            self.depth += 1;
+            self.check_depth()?;
+            let operand = self.binary(level)?;
+            self.depth -= 1;
+            return Ok(Expression::Minus(Box::new(operand)));
         }
         self.depth += usize::from(level == 0);
-        if self.depth > MAX_DEPTH {
-            return Err("it is nested too deeply".into());
-        }
+        self.check_depth()?;
         let mut left = self.binary(level + 1)?;
         loop {
             let found = match self.peek() {
@@ -228,6 +230,13 @@ impl Parser {
         }
         self.depth -= usize::from(level == 0);
         Ok(left)
+    }
+
+    fn check_depth(&self) -> Result<(), String> {
+        if self.depth > MAX_DEPTH {
+            return Err("it is nested too deeply".into());
+        }
+        Ok(())
     }
 
     fn operand(&mut self) -> Result<Expression, String> {
@@ -371,4 +380,16 @@ impl Parser {
 /// function.
 fn is_node_type(word: &str) -> bool {
     ["text", "comment", "node", "processing-instruction"].contains(&word)
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn unary_minus_counts_as_nesting() {
+        let nested = format!("{}1", "-".repeat(MAX_DEPTH));
+        assert_eq!(parse(&nested).unwrap_err(), "it is nested too deeply");
+        assert!(parse(&["--1"; MAX_DEPTH].join(" + ")).is_ok());
+    }
 }
