@@ -49,8 +49,10 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
         brew.update(host)?;
     }
     let (mut changed, mut unchanged) = (Vec::new(), Vec::new());
+    let upgrade: Vec<String> =
+        args.upgrade_options.iter().map(|option| as_long_option(option)).collect();
     if args.upgrade_all {
-        changed = brew.upgrade_all("--formula", &args.upgrade_options, host)?;
+        changed = brew.upgrade_all("--formula", &upgrade, host)?;
     }
     let wanted = match args.state {
         State::Present | State::Installed | State::Head => DesiredState::Present,
@@ -64,8 +66,6 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
     if args.state == State::Head {
         install.push("--HEAD".into());
     }
-    let upgrade: Vec<String> =
-        args.upgrade_options.iter().map(|option| as_long_option(option)).collect();
     let options = Options { install: &install, upgrade: &upgrade };
     for name in &args.name {
         let list = if brew.converge("--formula", name, wanted, &options, host)? {
@@ -130,5 +130,15 @@ mod tests {
                 .failure(&MODULE, json!({"name": "nosuch", "path": "/scratch"}))
                 .contains("no formula called nosuch")
         );
+    }
+
+    #[test]
+    fn upgrade_all_adds_dashes_to_options() {
+        let mut bench = Bench::new();
+        bench.program("brew", BREW);
+        bench.write("packages/old", "1 2 yes");
+        let args = json!({"upgrade_all": true, "upgrade_options": ["force"], "path": "/scratch"});
+        bench.apply(&MODULE, args);
+        assert_eq!(bench.read("log").unwrap(), "upgrade --formula --force\n");
     }
 }
