@@ -307,11 +307,14 @@ fn remove(
             // that is.
             command_output = host.perform(&command)?.unwrap_or_default();
         }
+        if args.absent_retries > 0 && inspect_stack(&args.name, engine, host)?.is_empty(&args.name) {
+            return Ok(());
+        }
         command_output.require("'docker stack down' command failed")?;
         match args.absent_retries {
             0 => Ok(()),
             tries => Err(Failure::new(format!(
-                "the stack {} still exists after {tries} checks",
+                "the stack {} still exists after {tries} retries",
                 args.name
             ))
             .into()),
@@ -384,12 +387,14 @@ mod tests {
             json!({"name": "app", "state": "absent", "docker_cli": "/scratch/docker", "cli_context": "far", "absent_retries": 3,
                 "absent_retries_interval": 0}),
         );
-        assert_eq!(output, "the stack app still exists after 3 checks");
+        assert_eq!(output, "the stack app still exists after 3 retries");
         assert!(
             began.elapsed() < Duration::from_secs(3),
             "three pauses of a second are not asked for"
         );
         assert_eq!(bench.read("docker.said").unwrap(), "--context far stack rm app\n".repeat(4));
+        let checks = server.seen().iter().filter(|request| request.contains("/services?")).count();
+        assert_eq!(checks, 5, "one check at the start and one after each removal");
         let both = json!({"name": "app", "state": "absent", "docker_cli": "/scratch/docker", "cli_context": "far", "docker_host": server.url});
         assert!(bench.failure(&MODULE, both).contains("mutually exclusive"));
     }
