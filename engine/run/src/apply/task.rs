@@ -1,6 +1,7 @@
 //! Runs one task on one host: condition, loop, retries, result.
 
 mod check_mode_dependence;
+pub(crate) mod duration;
 mod failed_task;
 pub(crate) mod failure;
 pub(crate) mod handlers;

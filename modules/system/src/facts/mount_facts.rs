@@ -135,6 +135,15 @@ fn resolve_sources(args: &Args) -> Result<Vec<String>, ModuleError> {
     Ok(out)
 }
 
+/// Returns the `timeout` argument, capped so that a deadline computed from it cannot overflow.
+fn timeout(args: &Args) -> Result<Option<Duration>, ModuleError> {
+    let Some(seconds) = args.timeout else { return Ok(None) };
+    if seconds.is_nan() || seconds < 0.0 {
+        return Err(ModuleError::failed(format!("`timeout` cannot be {seconds} seconds")));
+    }
+    Ok(Some(Duration::from_secs_f64(seconds.min(f64::from(u32::MAX)))))
+}
+
 /// Returns `mount_binary` if the source names it or is `mount`; `None` if the source is a file.
 fn mount_program<'a>(args: &'a Args, source: &str) -> Option<&'a str> {
     args.mount_binary.as_deref().filter(|program| source == "mount" || source == *program)
@@ -159,7 +168,7 @@ fn read_mounts(args: &Args, host: &mut Host, source: &str) -> Result<Vec<MountEn
         return Err(host.missing_program(program, "`mount_binary` names the program"));
     }
     let output = host.query(&Command {
-        timeout: args.timeout.map(Duration::from_secs_f64),
+        timeout: timeout(args)?,
         ..Command::new([program])
     })?;
     Ok(output
@@ -231,7 +240,7 @@ fn mount_details(
         .or_else(|| uuids.get(&device).map(String::as_str))
         .map(Value::str);
     fields.insert(Value::str("uuid"), uuid.unwrap_or(Value::Null));
-    match (sizes_within(&mount_point, args.timeout.map(Duration::from_secs_f64)), args.on_timeout) {
+    match (sizes_within(&mount_point, timeout(args)?), args.on_timeout) {
         (Some(sizes), _) => fields.extend(sizes),
         (None, Late::Ignore) => {}
         (None, Late::Warn) => {
@@ -307,5 +316,15 @@ mod tests {
             Bench::new().failure(&MODULE, json!({"sources": [""]})),
             "sources contains an empty string"
         );
+    }
+
+    #[test]
+    fn out_of_range_timeouts_do_not_panic() {
+        let mut bench = Bench::new();
+        bench.write("fstab", TABLE);
+        let args = |seconds: f64| json!({"sources": "/scratch/fstab", "timeout": seconds});
+        let (all, _) = facts(&mut bench, args(1e30));
+        assert!(all.get("mount_points").is_some());
+        assert_eq!(bench.failure(&MODULE, args(-1.0)), "`timeout` cannot be -1 seconds");
     }
 }

@@ -2,12 +2,12 @@
 
 use crate::apply::context::TaskContext;
 use crate::apply::outcome::action_result::ActionResult;
+use crate::apply::task::duration::checked_duration;
 use language::diagnostic::Result;
 use plan::event::Event;
 use protocol::arguments::FromValue;
 use protocol::value::{Map, Value};
 use std::io::IsTerminal;
-use std::time::Duration;
 use terminal::{legible, prompt};
 
 /// Waits for `minutes` or `seconds`, or for Enter. A plan does not wait.
@@ -38,7 +38,7 @@ pub(crate) async fn pause(ctx: &TaskContext<'_>, args: &Map) -> Result<ActionRes
                     .observer
                     .observe(&Event::Message { host: ctx.host.to_string(), text: text.clone() });
             }
-            tokio::time::sleep(Duration::from_secs_f64(seconds.max(0.0))).await;
+            tokio::time::sleep(checked_duration("pause", seconds)?).await;
         }
         None if std::io::stdin().is_terminal() => {
             let text = format!(

@@ -6,6 +6,7 @@ use crate::apply::module::request::working_directory;
 use crate::apply::module::target::target;
 use crate::apply::outcome::action_result::ActionResult;
 use crate::apply::run::redaction::Redactor;
+use crate::apply::task::duration::checked_duration;
 use crate::vars::HostScope;
 use host::formats::shell::single_quoted;
 use language::diagnostic::{Diagnostic, Kind, Result};
@@ -13,7 +14,7 @@ use plan::event::{Changed, Status};
 use protocol::arguments::FromValue;
 use protocol::change::{Action, Change};
 use protocol::value::{Map, Value};
-use std::time::{Duration, Instant};
+use std::time::Instant;
 
 /// `raw`: passes a command line unchanged to the host's shell.
 pub(crate) async fn raw(
@@ -118,14 +119,14 @@ pub(crate) async fn wait_for_connection(
     if !ctx.run.live {
         return Ok(ActionResult::ok(Map::default()));
     }
-    let (started, timeout) = (Instant::now(), Duration::from_secs_f64(number("timeout", 600.0)));
-    tokio::time::sleep(Duration::from_secs_f64(number("delay", 0.0))).await;
+    let (started, timeout) = (Instant::now(), checked_duration("timeout", number("timeout", 600.0))?);
+    tokio::time::sleep(checked_duration("delay", number("delay", 0.0))?).await;
     let target = target(ctx, scope)?;
     let mut polling_connection = target.connection.clone();
     if let (Some(ssh), true) =
         (polling_connection.kind.ssh_mut(), args.contains_key("connect_timeout"))
     {
-        ssh.timeout = Duration::from_secs_f64(number("connect_timeout", 5.0).max(1.0));
+        ssh.timeout = checked_duration("connect_timeout", number("connect_timeout", 5.0).max(1.0))?;
     }
     loop {
         ctx.run.remotes.reset(&target.connection).await;
@@ -136,7 +137,7 @@ pub(crate) async fn wait_for_connection(
                 return Ok(ActionResult::ok(returns));
             }
             Err(error) if error.kind == Kind::Unreachable && started.elapsed() < timeout => {
-                tokio::time::sleep(Duration::from_secs_f64(number("sleep", 1.0).max(0.1))).await;
+                tokio::time::sleep(checked_duration("sleep", number("sleep", 1.0).max(0.1))?).await;
             }
             Err(error) => return Err(error),
         }

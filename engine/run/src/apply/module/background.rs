@@ -114,7 +114,7 @@ async fn wait(
 ) -> Result<ActionResult> {
     let (started_at, timeout) = (Instant::now(), Duration::from_secs(seconds));
     loop {
-        tokio::time::sleep(Duration::from_secs_f64(poll).min(timeout)).await;
+        tokio::time::sleep(Duration::try_from_secs_f64(poll).unwrap_or(timeout).min(timeout)).await;
         match query_job(ctx, scope, target, (id, result_step.clone()), "status").await {
             Ok(response) => {
                 let result = result_from_response(response, target.delegate.clone());

@@ -6,6 +6,7 @@ use crate::apply::context::keywords::{condition_list, keyword_type_error};
 use crate::apply::module::arguments::before_2_19;
 use crate::apply::outcome::TaskOutcome;
 use crate::apply::outcome::action_result::FactOwner;
+use crate::apply::task::duration::checked_duration;
 use crate::vars::{ExpectedEffects, HostScope};
 use futures::stream;
 use futures::stream::StreamExt;
@@ -41,7 +42,7 @@ pub(crate) struct LoopControl {
     pub(crate) variable: String,
     index: Option<String>,
     label: Option<Node>,
-    pause: f64,
+    pause: Duration,
     extended: bool,
     allitems: bool,
     break_when: Vec<Node>,
@@ -102,7 +103,7 @@ impl TaskContext<'_> {
             variable: "item".into(),
             index: None,
             label: None,
-            pause: 0.0,
+            pause: Duration::ZERO,
             extended: false,
             allitems: true,
             break_when: Vec::new(),
@@ -137,7 +138,8 @@ impl TaskContext<'_> {
                 "index_var" => control.index = Some(name("index_var", value)?),
                 "label" => control.label = Some(value.clone()),
                 "pause" => {
-                    control.pause = self.number(Some(value), "pause", &self.scope)?.unwrap_or(0.0)
+                    let seconds = self.number(Some(value), "pause", &self.scope)?.unwrap_or(0.0);
+                    control.pause = checked_duration("pause", seconds)?;
                 }
                 "extended" => control.extended = flag("extended", value)?,
                 "extended_allitems" => control.allitems = flag("extended_allitems", value)?,
@@ -370,8 +372,8 @@ impl TaskContext<'_> {
         earlier_effects: &Arc<ExpectedEffects>,
         previous_result: &Mutex<Option<Value>>,
     ) -> (HostScope, TaskOutcome, Duration) {
-        if number > 0 && control.pause > 0.0 && self.run.live {
-            tokio::time::sleep(Duration::from_secs_f64(control.pause)).await;
+        if number > 0 && !control.pause.is_zero() && self.run.live {
+            tokio::time::sleep(control.pause).await;
         }
         let started = Instant::now();
         let mut scope = self.scope.with_locals(control.locals(items, number));
@@ -413,7 +415,7 @@ impl TaskContext<'_> {
     fn may_send_ahead(&self, control: &LoopControl) -> bool {
         let is_builtin = modules::registry::find(&self.task.action.module).is_some()
             || self.task.action.module.ends_with("template");
-        self.may_speculate && is_builtin && control.pause == 0.0 && control.break_when.is_empty()
+        self.may_speculate && is_builtin && control.pause.is_zero() && control.break_when.is_empty()
     }
 
     /// The label of an item in reports.

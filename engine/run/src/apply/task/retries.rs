@@ -7,6 +7,7 @@ use crate::apply::context::keywords::{condition_list, condition_source};
 use crate::apply::outcome::TaskOutcome;
 use crate::apply::outcome::action_result::ActionResult;
 use crate::apply::outcome::diff::diff;
+use crate::apply::task::duration::checked_duration;
 use crate::vars::HostScope;
 use language::diagnostic::{Kind, Result};
 use language::template::Condition;
@@ -105,7 +106,7 @@ impl TaskContext<'_> {
                 host: self.host.to_string(),
                 left,
             });
-            let pause = Duration::from_secs_f64(delay);
+            let pause = checked_duration("delay", delay)?;
             tokio::time::sleep(if self.run.live {
                 pause
             } else {

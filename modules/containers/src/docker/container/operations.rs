@@ -344,7 +344,7 @@ impl ContainerTask<'_> {
         let deadline = self
             .args
             .removal_wait_timeout
-            .map(|seconds| Instant::now() + Duration::from_secs_f64(seconds.max(0.0)));
+            .and_then(deadline_after);
         // Docker returns 409 if removal is already in progress (`auto_remove`), and 404 if it has
         // finished.
         loop {
@@ -368,7 +368,7 @@ impl ContainerTask<'_> {
 
     pub(super) fn wait_until_healthy(&self, host: &mut Host) -> Result<(), ModuleError> {
         let limit = self.args.healthy_wait_timeout;
-        let deadline = (limit > 0.0).then(|| Instant::now() + Duration::from_secs_f64(limit));
+        let deadline = if limit > 0.0 { deadline_after(limit) } else { None };
         loop {
             let container = self.inspect(host)?;
             let health = json_at(&container, "State.Health");
@@ -403,5 +403,21 @@ impl ContainerTask<'_> {
                 Some(_) => host.pause(Duration::from_millis(300))?,
             }
         }
+    }
+}
+
+/// Returns the time `seconds` from now, or `None` if that is too distant to represent.
+fn deadline_after(seconds: f64) -> Option<Instant> {
+    Instant::now().checked_add(Duration::try_from_secs_f64(seconds.max(0.0)).ok()?)
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn huge_timeouts_have_no_deadline() {
+        assert_eq!([1e19, 1e30, f64::INFINITY].map(deadline_after), [None; 3]);
+        assert!(deadline_after(-1.0).unwrap() <= Instant::now());
     }
 }
