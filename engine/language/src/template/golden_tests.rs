@@ -350,6 +350,20 @@ fn a_key_exists_even_if_its_value_is_undefined() {
 }
 
 #[test]
+fn variables_with_underscores_do_not_hide_operators() {
+    let variables = scope("{_items: [1, 2], _add: 3, _chain: {a: {b: 4}}, _item: 1}");
+    prints("{% for i in _items %}{{ i + _add }},{% endfor %}", &variables, "4,5,");
+    prints("{% set _less = 5 %}{{ _chain.a.b < _less }}", &variables, "True");
+    prints("{{ _open is defined }} {{ _rendered | default('no') }}", &variables, "False no");
+    prints(
+        "{% set seen = [] %}{% for i in _items if i != _item and i not in seen %}\
+         {% set _ = seen.append(i) %}{{ i }},{% endfor %}",
+        &variables,
+        "2,",
+    );
+}
+
+#[test]
 fn other_hosts_variables_are_found() {
     let scope = scope("{h: bb}");
     prints(

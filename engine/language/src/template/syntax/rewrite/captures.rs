@@ -32,7 +32,7 @@ impl Rewriter<'_> {
         });
     }
 
-    /// Rewrites `{% set x | f %}` to `{% set x | _captured | f %}{% set _ = _capture()
+    /// Rewrites `{% set x | f %}` to `{% set x | _end_capture | f %}{% set _ = _begin_capture()
     /// %}`, and a `filter` block likewise.
     pub(super) fn capture_block(&mut self, statement_start: usize, filters: Option<&Expr<'_>>) {
         let Some(tag) = self.enclosing_tag(statement_start) else { return };

@@ -1,11 +1,11 @@
 //! Rewrites templates for partial rendering. Parts that depend on values unknown until apply become
 //! placeholders, and the rest renders normally.
 //!
-//! `{{ x }}` becomes `{{ _sketched(_sketch(), x) }}`, which prints a placeholder if `x` depends on
-//! an unknown value. A condition becomes `{% if _open(_sketch(), x) %}(known after apply){% elif
-//! _told() %}`, and a loop is wrapped in a similar condition. Variables set in a skipped part are
-//! unknown from then on. A macro still runs if some of its arguments or captured variables are
-//! unknown.
+//! `{{ x }}` becomes `{{ _end_gaps(_begin_gaps(), x) }}`, which prints a placeholder if `x` depends
+//! on an unknown value. A condition becomes
+//! `{% if _end_condition(_begin_gaps(), x) %}(known after apply){% elif _last_known() %}`, and a
+//! loop is wrapped in a similar condition. Variables set in a skipped part are unknown from then
+//! on. A macro still runs if some of its arguments or captured variables are unknown.
 
 use super::{
     ABORT_PARTIAL_RENDER, BEGIN_GAPS, Block, CHECK_GAPS, END_ASSIGNMENT, END_CONDITION, END_GAPS,
@@ -284,12 +284,12 @@ impl<'s> Rewriter<'s> {
         let ((_, from, to), (_, start, end)) = (&self.tokens[first], &self.tokens[last]);
         let (at, open, close) =
             (*from, &source[*from..*to], source[*start..*end].trim_start_matches(['-', '+']));
-        let opening = format!("{open} set _around = {BEGIN_GAPS}() {close}");
+        let opening = format!("{open} set __engine__around = {BEGIN_GAPS}() {close}");
         self.blocks.push(Block {
             at: close_end,
             open: *from..*to,
             close: close_start..close_end,
-            text: format!(" set _around = {END_MACRO_DEFINITION}() "),
+            text: format!(" set __engine__around = {END_MACRO_DEFINITION}() "),
         });
         self.insert(at, 1, 0, opening);
     }
@@ -367,7 +367,7 @@ impl<'s> Rewriter<'s> {
             text.push_str(&format!("{open} set {name} = {UNKNOWN} {close}"));
         }
         if effects.has_untrackable_effect {
-            text.push_str(&format!("{open} set _lost = {ABORT_PARTIAL_RENDER}() {close}"));
+            text.push_str(&format!("{open} set __engine__lost = {ABORT_PARTIAL_RENDER}() {close}"));
         }
         (open.to_owned(), text, close.to_owned())
     }

@@ -134,7 +134,7 @@ impl Rewriter<'_> {
     pub(super) fn filtered_loop_variable(&self, f: &ForLoop<'_>) -> Option<String> {
         let condition = f.filter_expr.as_ref()?;
         (!f.recursive && self.mutations.affects_condition(condition, &f.target))
-            .then(|| format!("_loop{}", start(condition)))
+            .then(|| format!("__engine__loop{}", start(condition)))
     }
 
     /// Returns what replaces `for x in` in a loop whose condition is evaluated item by item.
@@ -166,11 +166,11 @@ impl Rewriter<'_> {
         self.replace(
             if_span,
             format!(
-                "){boundary}macro {variable}_test(_item){boundary}set {target} = _item{boundary}if "
+                "){boundary}macro {variable}_test(__engine__item){boundary}set {target} = __engine__item{boundary}if "
             ),
         );
         let statements = [
-            &format!("set _ = {variable}.accept(_item)"),
+            &format!("set _ = {variable}.accept(__engine__item)"),
             "endif",
             "endmacro",
             &format!("for _ in {variable}"),
