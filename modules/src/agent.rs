@@ -195,6 +195,8 @@ fn serve_modules(
     });
     let result = forward_events(&mut Output::new(output), &events, &children);
     if children.end() {
+        // Nothing forwards events any more, so a module that waits for one to be sent must fail.
+        drop(events);
         // Interrupting this program would be worse than letting it finish. Its result is journalled
         // for the next run, which waits for it.
         run_lock::finish();

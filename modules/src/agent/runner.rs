@@ -73,7 +73,8 @@ pub(super) fn run_all(
     // of them waited again, twenty would take a second.
     let mut awaited: usize = 0;
     let mut last_step = None;
-    loop {
+    // After a signal the connection may stay open, so waiting for another job would never end.
+    while !children.are_ended() {
         waiting.extend(jobs.try_iter());
         let Some(job) = waiting.pop_front().or_else(|| jobs.recv().ok()) else { return };
         let was_awaited = awaited > 0;

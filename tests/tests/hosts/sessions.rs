@@ -80,3 +80,26 @@ fn package_managers_outlive_the_session_and_the_service_that_began_them() {
     hosts.sh(0, &format!("{engine} --resume"));
     reported("the end of the service");
 }
+
+#[test]
+fn a_terminated_agent_exits_after_the_package_manager_although_its_connection_stays_open() {
+    let Some(hosts) = Hosts::for_test(1, &[]) else { return };
+    let folder = tempfile::tempdir().unwrap();
+    std::fs::write(folder.path().join("hosts.yaml"), hosts.inventory("root")).unwrap();
+    std::fs::write(folder.path().join("site.yaml"), SITE).unwrap();
+    hosts.sh(0, PACKAGE);
+    let apply = |options: &[&str]| {
+        let args = ["apply", "--yes", "-i", "hosts.yaml"].iter().chain(options);
+        Program::engine(args, folder.path(), folder.path())
+            .under(["timeout", "-s", "KILL", "90"])
+            .run()
+    };
+    std::thread::scope(|scope| {
+        let run = scope.spawn(|| apply(&[]));
+        wait(&hosts, "srv/begun");
+        hosts.sh(0, "pkill -TERM -f 'agent-[0-9a-f]{64} agent'");
+        run.join().unwrap().expect(4);
+    });
+    apply(&["--resume"]).expect(0);
+    assert_eq!(hosts.sh(0, "cat /srv/told; dpkg --audit"), "slow\t1\n");
+}
