@@ -65,6 +65,19 @@ fn outbound_host_is_applied_to_and_traffic_is_private() {
 }
 
 #[test]
+fn stderr_is_complete_although_the_exit_code_arrives_first() {
+    let Some(bus) = Bus::new() else { return };
+    bus.trust(&["edge"]);
+    let _edge = bus.work("edge", &["agent"]);
+    let tasks = "
+    - raw: exec >&-; { sleep 0.05; echo late >&2; } &
+      register: result
+      failed_when: \"'late' not in result.stderr\"
+";
+    bus.apply(OUTBOUND_INVENTORY, tasks, &[]).expect(0);
+}
+
+#[test]
 fn run_survives_a_broker_restart() {
     let Some(bus) = Bus::new() else { return };
     bus.trust(&["edge"]);

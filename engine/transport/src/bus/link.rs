@@ -398,7 +398,7 @@ impl Route {
             stdout_chunks,
             stdout_writer,
         ));
-        tokio::spawn(link.clone().forward_output(
+        let stderr_task = tokio::spawn(link.clone().forward_output(
             channel,
             Stream::Errors,
             stderr_chunks,
@@ -407,9 +407,10 @@ impl Route {
         let link = link.clone();
         let ending = Box::pin(async move {
             let code = exit_receiver.await.unwrap_or(255);
-            // Keep the channel until its remaining output has been read.
+            // The exit code can arrive before the last output, so keep the channel until both
+            // streams have ended.
             tokio::spawn(async move {
-                let _ = stdout_task.await;
+                let _ = (stdout_task.await, stderr_task.await);
                 lock(&link.channels).remove(&channel);
             });
             code
