@@ -267,6 +267,24 @@ fn tokens_stay_with_their_server() {
 }
 
 #[test]
+fn errors_omit_the_password_in_a_server_url() {
+    let mut site = site();
+    site.archive_url = Some("file:///etc/x.tar.gz".into());
+    let server = site.start();
+    let url = server.url.replace("://", "://me:open-sesame@");
+    for (requirements, path, message) in [
+        ("collections: [acme.base]", "", "returned an unexpected response"),
+        ("collections: [acme.base]", "/elsewhere", "there is no Galaxy API"),
+        ("collections: [acme.absent]", "", "acme.absent"),
+        ("roles: [{name: acme.web, version: '7'}]", "", "acme.web"),
+    ] {
+        let project = Project::new(&server, requirements);
+        let error = project.install_fails(&format!("--server {url}{path}"));
+        assert!(error.contains(message) && !error.contains("sesame"), "{error}");
+    }
+}
+
+#[test]
 fn mismatched_artifact_is_not_installed() {
     let mut liar = site();
     liar.wrong_digest = true;

@@ -5,7 +5,7 @@ pub mod roles;
 use super::servers::{JsonResponse, Server, escaped};
 use super::version;
 use data_encoding::HEXLOWER;
-use host::clients::http::{Request, joined};
+use host::clients::http::{Request, joined, without_password};
 use language::diagnostic::{Diagnostic, Kind, Result};
 use semver::Version;
 use serde_json::Value as Json;
@@ -97,7 +97,10 @@ impl Api {
                 JsonResponse::NotJson(error) => parse_failure = parse_failure.or(Some(error)),
             }
         }
-        let error = Diagnostic::new(Kind::Input, format!("there is no Galaxy API at {url}"));
+        let error = Diagnostic::new(
+            Kind::Input,
+            format!("there is no Galaxy API at {}", without_password(url)),
+        );
         let error = parse_failure
             .into_iter()
             .flat_map(|parse_failure| parse_failure.notes)
@@ -188,7 +191,7 @@ impl Api {
                 self.server.name
             ),
         );
-        error.note(format!("request URL: {url}"))
+        error.note(format!("request URL: {}", without_password(url)))
     }
 
     /// Returns one version of a collection, or `None` if the server does not have it.

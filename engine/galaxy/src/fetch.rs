@@ -209,7 +209,8 @@ pub fn mercurial(url: &str, version: Option<&str>) -> Result<Checkout> {
     let version = version.unwrap_or("default");
     if url.starts_with('-') || version.starts_with('-') {
         return Err(Box::new(Diagnostic::input(format!(
-            "`{url}` or `{version}` begins with a dash: hg would parse it as an option"
+            "`{}` or `{version}` begins with a dash: hg would parse it as an option",
+            without_password(url)
         ))));
     }
     let temp_dir = tempfile::tempdir().map_err(|error| {

@@ -61,7 +61,7 @@ impl fmt::Debug for AccessToken {
 /// A Galaxy server.
 #[derive(Debug)]
 pub struct Server {
-    /// Its name in the configuration, or else its URL.
+    /// Its name in the configuration, or else its URL without credentials.
     pub name: String,
     /// Its URL, without a trailing slash.
     pub url: String,
@@ -210,7 +210,7 @@ impl Server {
     fn new(name: &str, url: &str, login: Login, validate_certs: bool, timeout: Duration) -> Server {
         let url = url.trim().trim_end_matches('/').to_owned();
         Server {
-            name: name.trim_end_matches('/').to_owned(),
+            name: without_password(name.trim_end_matches('/')),
             url,
             login,
             validate_certs,
@@ -440,7 +440,7 @@ impl Server {
     fn server_error(&self, url: &str, why: &str) -> Diagnostic {
         let error = Diagnostic::new(
             Kind::System,
-            format!("the galaxy server {} cannot be used: {why}", without_password(&self.name)),
+            format!("the galaxy server {} cannot be used: {why}", self.name),
         );
         error.note(format!("request URL: {}", without_password(url)))
     }
