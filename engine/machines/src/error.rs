@@ -20,8 +20,8 @@ pub(crate) fn cannot(verb: &str, path: &Path) -> impl FnOnce(std::io::Error) -> 
 
 /// Runs a program to completion and returns its standard output.
 pub(crate) fn output_of(command: &mut Command) -> Result<String> {
-    tracing::debug!(?command, "running");
     let program = Path::new(command.get_program()).to_owned();
+    tracing::debug!(?program, "running");
     let output = command.stdin(Stdio::null()).output().map_err(cannot("run", &program))?;
     if !output.status.success() {
         let error = system_error(format!("`{}` failed ({})", program.display(), output.status));

@@ -62,7 +62,10 @@ impl Plan<'_> {
         // A plan that only removes machines runs to its end, because it may be the cleanup itself.
         let is_interrupted = Interrupts::received() && self.boots_machines();
         if is_interrupted {
-            tracing::debug!(?errors, "discarding the errors that the interruption caused");
+            tracing::debug!(
+                count = errors.len(),
+                "discarding the errors that the interruption caused"
+            );
             errors.clear();
         }
         errors.extend(run.clean_up(is_interrupted));

@@ -57,7 +57,7 @@ pub(crate) fn launch(program: &Path, arguments: &[String], directory: &Path) -> 
         .arg(format!("unix:{MONITOR_SOCKET},server=on,wait=off"))
         .args(arguments)
         .current_dir(directory);
-    tracing::debug!(?command, "starting QEMU");
+    tracing::debug!(program = ?command.get_program(), "starting QEMU");
     command.stdin(lock).stdout(log.try_clone().map_err(cannot("open", &log_path))?).stderr(log);
     // A new session detaches QEMU from the terminal. Its own `-daemonize` forks, which is not safe
     // with macOS's frameworks.

@@ -21,6 +21,7 @@ const OWN_TARGETS: &[&str] = &[
     "host",
     "inventory",
     "language",
+    "machines",
     "modules",
     "plan",
     "playbook",

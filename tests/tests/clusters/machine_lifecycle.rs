@@ -152,3 +152,12 @@ fn a_hypervisor_that_does_not_work_falls_back_to_emulation() {
     assert_eq!(warned.err.matches("machines are emulated").count(), 1, "{}", warned.err);
     assert_eq!(project.qemu_count(), 3);
 }
+
+#[test]
+fn the_debug_log_names_the_accelerator() {
+    let Some(project) = Project::new(60) else { return };
+    project.accept_logins();
+    let up = project.engine("machines up").with("ENGINE_ACCELERATOR", "tcg");
+    let log = up.with("ENGINE_LOG", "machines=debug").run().expect(0).err;
+    assert!(log.contains("found QEMU") && log.contains("accelerator="), "{log}");
+}
