@@ -373,7 +373,8 @@ mod tests {
     #[test]
     fn a_malformed_response_is_not_a_missing_key() {
         let server = Server::start(&[("/v1/kv/web", "200 OK", "<html>")]);
-        let args = json!({"key": "web", "state": "absent", "host": "127.0.0.1", "port": port(&server)});
+        let args =
+            json!({"key": "web", "state": "absent", "host": "127.0.0.1", "port": port(&server)});
         let output = Bench::new().failure(&MODULE, args);
         assert!(output.starts_with("Consul's response for web is not a JSON list"), "{output}");
     }

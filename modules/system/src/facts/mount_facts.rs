@@ -167,10 +167,7 @@ fn read_mounts(args: &Args, host: &mut Host, source: &str) -> Result<Vec<MountEn
     if !program_exists {
         return Err(host.missing_program(program, "`mount_binary` names the program"));
     }
-    let output = host.query(&Command {
-        timeout: timeout(args)?,
-        ..Command::new([program])
-    })?;
+    let output = host.query(&Command { timeout: timeout(args)?, ..Command::new([program]) })?;
     Ok(output
         .require("cannot list the mounts")?
         .text()

@@ -119,7 +119,8 @@ pub(crate) async fn wait_for_connection(
     if !ctx.run.live {
         return Ok(ActionResult::ok(Map::default()));
     }
-    let (started, timeout) = (Instant::now(), checked_duration("timeout", number("timeout", 600.0))?);
+    let (started, timeout) =
+        (Instant::now(), checked_duration("timeout", number("timeout", 600.0))?);
     tokio::time::sleep(checked_duration("delay", number("delay", 0.0))?).await;
     let target = target(ctx, scope)?;
     let mut polling_connection = target.connection.clone();

@@ -6,7 +6,10 @@ use std::time::Duration;
 /// Converts the value of the option `name`. Negative numbers and NaN become zero.
 pub(crate) fn checked_duration(name: &str, seconds: f64) -> Result<Duration> {
     Duration::try_from_secs_f64(seconds.max(0.0)).map_err(|_| {
-        Box::new(Diagnostic::new(Kind::Failed, format!("`{name}` is too long: {seconds:e} seconds")))
+        Box::new(Diagnostic::new(
+            Kind::Failed,
+            format!("`{name}` is too long: {seconds:e} seconds"),
+        ))
     })
 }
 

@@ -341,10 +341,7 @@ impl ContainerTask<'_> {
         let mut answer = host
             .docker_modify(&self.engine, &Call::new("DELETE", path.as_str()))?
             .unwrap_or_default();
-        let deadline = self
-            .args
-            .removal_wait_timeout
-            .and_then(deadline_after);
+        let deadline = self.args.removal_wait_timeout.and_then(deadline_after);
         // Docker returns 409 if removal is already in progress (`auto_remove`), and 404 if it has
         // finished.
         loop {

@@ -307,7 +307,8 @@ fn remove(
             // that is.
             command_output = host.perform(&command)?.unwrap_or_default();
         }
-        if args.absent_retries > 0 && inspect_stack(&args.name, engine, host)?.is_empty(&args.name) {
+        if args.absent_retries > 0 && inspect_stack(&args.name, engine, host)?.is_empty(&args.name)
+        {
             return Ok(());
         }
         command_output.require("'docker stack down' command failed")?;

@@ -175,7 +175,11 @@ mod tests {
     #[test]
     fn plain_redirects_do_not_resend_writes() {
         for method in ["PUT", "DELETE", "PATCH"] {
-            let request = Request { method: method.into(), redirects: Redirects::Plain, ..Request::get("https://a/x") };
+            let request = Request {
+                method: method.into(),
+                redirects: Redirects::Plain,
+                ..Request::get("https://a/x")
+            };
             for status in [301, 302, 303, 307, 308] {
                 assert!(next_request(&request, status, Some("/y")).is_none(), "{method} {status}");
             }

@@ -308,8 +308,11 @@ fn parse_zip(
                     .map_err(damaged_error)?,
             )),
             (false, false) => {
-                std::io::copy(&mut LimitedReader::new(&mut file, MAX_UNPACKED_BYTES), &mut file_contents)
-                    .map_err(damaged_error)?;
+                std::io::copy(
+                    &mut LimitedReader::new(&mut file, MAX_UNPACKED_BYTES),
+                    &mut file_contents,
+                )
+                .map_err(damaged_error)?;
                 Kind::File(LargeContent::default())
             }
         };
