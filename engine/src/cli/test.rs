@@ -4,6 +4,7 @@ use super::apply;
 use super::exit::CommandResult;
 use super::machines::MachineScope;
 use super::plan::{run_exit_code, run_plan};
+use super::pluralize;
 use super::rules::{EXIT_REJECTED, InventoryRules, destructive_test_violation};
 use super::setup::options::{ConnectionOptions, InventoryOptions, PlaybookOptions, ProfileOptions};
 use super::setup::session::{Session, runtime};
@@ -204,7 +205,7 @@ impl TestRun<'_> {
         } else {
             format!("; could not be modified: {}", problems.join(", "))
         };
-        Ok(Ok(format!(" ({count} resources{problems})")))
+        Ok(Ok(format!(" ({}{problems})", pluralize(count, "resource"))))
     }
 
     /// Returns the drift of the project on the hosts, as a plan.
@@ -245,7 +246,7 @@ impl TestRun<'_> {
             return Ok(Err(failures));
         }
         // Resources that are kept are reported as warnings.
-        Ok(Ok(format!(" ({} resources)", plan.totals().delete + plan.totals().update)))
+        Ok(Ok(format!(" ({})", pluralize(plan.totals().delete + plan.totals().update, "resource"))))
     }
 }
 

@@ -145,7 +145,7 @@ pub fn first(paths: impl IntoIterator<Item = PathBuf>, files_only: bool) -> Foun
         .filter(|_| !missing.is_empty() && !missing.iter().any(|path| planned.is_removed(path)));
     last.map_or(Found::Missing, |creator| {
         Found::Open(format!(
-            "{}, which {} may make",
+            "{}, which {} may create",
             missing[missing.len() - 1].display(),
             creator.name
         ))
@@ -223,7 +223,7 @@ pub fn matching(
         .find(|creator| !folder.is_empty() && creator.arguments_text.contains(&folder))
     {
         Some(creator) if files.is_empty() => {
-            Err(format!("{}, which {} may make", pattern.display(), creator.name))
+            Err(format!("{}, which {} may create", pattern.display(), creator.name))
         }
         _ => Ok(files),
     }
@@ -297,7 +297,7 @@ impl Planned {
             .skip(first_creator)
             .find(|creator| creator.arguments_text.contains(&*name));
         creator.map_or(Found::Missing, |creator| {
-            Found::Open(format!("{}, which {} may make", path.display(), creator.name))
+            Found::Open(format!("{}, which {} may create", path.display(), creator.name))
         })
     }
 }

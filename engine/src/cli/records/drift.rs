@@ -2,6 +2,7 @@
 
 use crate::cli::exit::CommandResult;
 use crate::cli::plan::{run_exit_code, without_repeated_failures};
+use crate::cli::pluralize;
 use crate::cli::setup::options::{ConnectionOptions, InventoryOptions};
 use crate::cli::setup::session::{Session, runtime};
 use indexmap::{IndexMap, IndexSet};
@@ -279,9 +280,4 @@ fn format_unchecked_tasks(unchecked: &[Unchecked], lists_all: bool) -> String {
         pluralize(count, "task"),
         by_reason.into_iter().map(paragraph).collect::<String>()
     )
-}
-
-/// Formats a count with its noun, in the plural unless it is 1.
-fn pluralize(count: usize, noun: &str) -> String {
-    format!("{count} {noun}{}", if count == 1 { "" } else { "s" })
 }

@@ -159,7 +159,7 @@ impl Directory {
         let note = if online_names.is_empty() {
             "no trusted worker responds".to_owned()
         } else {
-            format!("there are {}", online_names.join(", "))
+            format!("online: {}", online_names.join(", "))
         };
         let file = self.folder.file("workers");
         Box::new(error.note(note).hint(format!(

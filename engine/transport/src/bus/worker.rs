@@ -76,8 +76,8 @@ pub async fn serve(options: WorkerOptions, ready: impl FnOnce()) -> Result<()> {
     let subscribe_error = |e: async_nats::SubscribeError| {
         Box::new(Diagnostic::new(Kind::System, "the bus rejected this worker").note(e.to_string()))
     };
-    let mut asked = client.subscribe(WORKERS).await.map_err(subscribe_error)?;
-    let mut greeted = client
+    let mut queries = client.subscribe(WORKERS).await.map_err(subscribe_error)?;
+    let mut handshakes = client
         .subscribe(format!("engine.worker.{}", subject_token(&options.name)))
         .await
         .map_err(subscribe_error)?;
@@ -96,9 +96,9 @@ pub async fn serve(options: WorkerOptions, ready: impl FnOnce()) -> Result<()> {
     ready();
     loop {
         tokio::select! {
-            Some(question) = asked.next() => worker.announce(question).await,
-            Some(greeting) = greeted.next() => {
-                tokio::spawn(worker.clone().answer_handshake(greeting));
+            Some(query) = queries.next() => worker.announce(query).await,
+            Some(hello) = handshakes.next() => {
+                tokio::spawn(worker.clone().answer_handshake(hello));
             }
             else => return Err(Box::new(Diagnostic::new(Kind::System, "the connection to the bus was closed"))),
         }
@@ -199,7 +199,7 @@ impl Worker {
         match (&self.reach, &connection.kind) {
             (ServedHosts::Site(_), ConnectionKind::Ssh(_) | ConnectionKind::SshClient(..)) => {
                 // The semaphore stays open for as long as the worker runs.
-                let _turn = self.connecting.acquire().await;
+                let _permit = self.connecting.acquire().await;
                 Transport::open(connection, &self.program).await
             }
             (ServedHosts::ThisHost, ConnectionKind::Bus(host)) => {
@@ -210,7 +210,7 @@ impl Worker {
             }
             _ => Err(Box::new(Diagnostic::new(
                 Kind::Unreachable,
-                format!("`{}` does not lead to {}", self.name, connection.host),
+                format!("`{}` does not serve {}", self.name, connection.host),
             ))),
         }
     }
