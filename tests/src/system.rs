@@ -38,13 +38,7 @@ impl System {
     /// # Panics
     /// If the file cannot be written.
     pub fn write_inventory(&self, head: &str, count: usize, of: impl Fn(usize) -> String) {
-        let mut text = head.to_owned();
-        let _ = writeln!(text, "    ansible_ssh_private_key_file: {}", self.hosts.key().display());
-        let _ = writeln!(
-            text,
-            "    ansible_ssh_common_args: -o UserKnownHostsFile={}\n  hosts:",
-            self.hosts.known_hosts().display()
-        );
+        let mut text = format!("{head}{}  hosts:\n", self.hosts.connection_variables());
         for index in 0..count {
             let (name, address) = (self.host(index), self.hosts.address(index));
             let _ = writeln!(

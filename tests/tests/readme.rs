@@ -57,6 +57,7 @@ fn first_plan_matches_two_real_hosts() {
         .for_each(|name| write(name, &block(&format!("# {name}")).join("\n")));
     for index in 0..2 {
         let way = serde_json::json!({
+            "ansible_connection": if hosts.are_outbound() { "bus" } else { "ssh" },
             "ansible_host": hosts.address(index),
             "ansible_user": "ubuntu",
             "ansible_ssh_private_key_file": hosts.key(),

@@ -37,7 +37,7 @@ fn rotating_tests_exist_and_exclude_the_most_important() {
 }
 
 #[test]
-fn tests_that_rotate_between_transports_exist() {
+fn tests_that_are_exempt_from_a_transport_exist() {
     let read = |name: &str| {
         std::fs::read_to_string(repository().join("tests").join(name))
             .unwrap_or_else(|e| panic!("{name}: {e}"))
@@ -48,6 +48,6 @@ fn tests_that_rotate_between_transports_exist() {
         assert!(matches!(words[1..], ["worker"] | ["outbound"] | ["worker", "outbound"]), "{line}");
         let Some((module, test)) = words[0].rsplit_once("::") else { panic!("no module: {line}") };
         let source = read(&format!("tests/{}.rs", module.replace("::", "/")));
-        assert!(source.contains(&format!("\nfn {test}(")), "there is no {}", words[0]);
+        assert!(source.contains(&format!("\nfn {test}")), "there is no {}", words[0]);
     }
 }

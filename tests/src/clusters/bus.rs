@@ -295,14 +295,30 @@ impl Bus {
 
     /// Captures all traffic on the bus, as its operator could.
     pub fn tap(&self) -> Arc<Mutex<Vec<u8>>> {
+        self.capture("SUB > 1\r\n")
+    }
+
+    /// Captures only the first message on a subject. A lasting subscription would hide from later
+    /// senders that their recipient is gone.
+    pub(crate) fn tap_first(&self, subject: &str) -> Arc<Mutex<Vec<u8>>> {
+        self.capture(&format!("SUB {subject} 1\r\nUNSUB 1 1\r\n"))
+    }
+
+    /// Sends NATS commands on a new connection, and collects everything that the server sends back.
+    fn capture(&self, commands: &str) -> Arc<Mutex<Vec<u8>>> {
         let received = Arc::new(Mutex::new(Vec::new()));
         let mut stream = TcpStream::connect((&*self.address, self.ports[0][0])).unwrap();
-        stream.write_all(b"CONNECT {\"verbose\":false}\r\nSUB > 1\r\n").unwrap();
+        write!(stream, "CONNECT {{\"verbose\":false}}\r\n{commands}").unwrap();
         let kept = received.clone();
         std::thread::spawn(move || {
             let mut piece = [0; 65536];
             while let Ok(length @ 1..) = stream.read(&mut piece) {
                 kept.lock().unwrap().extend_from_slice(&piece[..length]);
+                // The server disconnects a client that ignores its pings.
+                if piece[..length].ends_with(b"PING\r\n") && stream.write_all(b"PONG\r\n").is_err()
+                {
+                    break;
+                }
             }
         });
         std::thread::sleep(Duration::from_millis(200));

@@ -543,15 +543,22 @@ impl Hosts {
         self.sh(index, "rm -f /etc/apt/sources.list /var/lib/apt/lists/*_dists_*");
     }
 
-    /// Returns an inventory of these hosts that logs in as `user`.
-    pub fn inventory(&self, user: &str) -> String {
-        let is_outbound = self.transport.as_ref().is_some_and(BusTransport::is_outbound);
-        let connection = if is_outbound { "    ansible_connection: bus\n" } else { "" };
-        let mut text = format!(
-            "all:\n  vars:\n{connection}    ansible_user: {user}\n    ansible_ssh_private_key_file: {}\n    ansible_ssh_common_args: -o UserKnownHostsFile={}\n  hosts:\n",
+    /// Returns the variables that `engine` needs to reach these hosts, indented for the `vars` of a
+    /// top-level inventory group.
+    pub fn connection_variables(&self) -> String {
+        let connection = if self.are_outbound() { "    ansible_connection: bus\n" } else { "" };
+        format!(
+            "{connection}    ansible_ssh_private_key_file: {}\n    \
+             ansible_ssh_common_args: -o UserKnownHostsFile={}\n",
             self.key().display(),
             self.known_hosts().display()
-        );
+        )
+    }
+
+    /// Returns an inventory of these hosts that logs in as `user`.
+    pub fn inventory(&self, user: &str) -> String {
+        let variables = self.connection_variables();
+        let mut text = format!("all:\n  vars:\n    ansible_user: {user}\n{variables}  hosts:\n");
         for machine in &self.machines {
             text +=
                 &format!("    {}:\n      ansible_host: {}\n", machine.node(), machine.address());

@@ -1,16 +1,16 @@
 //! Runs a host test over a message bus instead of SSH, so that differences between the transports
 //! show up in tests that were not written for the bus.
 //!
-//! `ENGINE_TRANSPORT` selects `ssh`, `worker` or `outbound` for any test. `ENGINE_LISTED_TRANSPORT`
-//! does so only if `tests/transports` lists the test with that transport. Each test needs its own
-//! process, as under nextest.
+//! `ENGINE_TRANSPORT` selects `ssh`, `worker` or `outbound` for every test, with the exceptions in
+//! `tests/transports`.
 
-#![expect(clippy::unwrap_used, reason = "what cannot be set up ends the test")]
+#![expect(clippy::unwrap_used, reason = "a failed setup fails the test")]
 
 use super::Hosts;
 use crate::bus::{Bus, Running};
 use crate::program::{built, repository, set_shared_environment};
 use crate::soon;
+use std::sync::{Arc, Mutex};
 
 /// The directory of bus keys, relative to a home directory.
 const KEYS: &str = ".config/engine/bus";
@@ -19,30 +19,51 @@ const KEYS: &str = ".config/engine/bus";
 pub(super) struct BusTransport {
     /// `None` if the hosts connect to the bus themselves.
     worker: Option<Running>,
+    /// The first request for a tunnel, which proves that the test has used the bus.
+    first_handshake: Arc<Mutex<Vec<u8>>>,
     bus: Bus,
 }
 
-/// Returns the name of the transport that the environment selects for this process's test.
+/// Returns the name of the bus transport for the current test, or `None` if it uses SSH.
 fn selected() -> Option<String> {
-    let listed = || {
-        let transport = std::env::var("ENGINE_LISTED_TRANSPORT").ok()?;
-        let list = std::fs::read_to_string(repository().join("tests/transports")).unwrap();
-        let is_listed = list.lines().any(|line| {
-            let mut words = line.split_whitespace();
-            words.next().is_some_and(|test| std::env::args().any(|argument| argument == test))
-                && words.any(|word| word == transport)
-        });
-        is_listed.then_some(transport)
-    };
-    std::env::var("ENGINE_TRANSPORT").ok().or_else(listed)
+    let transport = std::env::var("ENGINE_TRANSPORT").ok().filter(|name| name != "ssh")?;
+    assert!(["worker", "outbound"].contains(&&*transport), "unknown transport `{transport}`");
+    // The test harness names each thread after its test.
+    let test = std::thread::current().name().unwrap().to_owned();
+    assert!(
+        std::env::args().any(|argument| argument == test),
+        "ENGINE_TRANSPORT needs a separate process for each test: use cargo-nextest"
+    );
+    let exceptions = std::fs::read_to_string(repository().join("tests/transports")).unwrap();
+    let is_exception = exceptions.lines().any(|line| {
+        let mut words = line.split_whitespace();
+        words.next().is_some_and(|prefix| test.starts_with(prefix))
+            && words.any(|word| word == transport)
+    });
+    (!is_exception).then_some(transport)
+}
+
+impl Hosts {
+    /// Returns true if the hosts connect to a bus in this test, so that `engine` does not use sshd.
+    pub fn are_outbound(&self) -> bool {
+        self.transport.as_ref().is_some_and(BusTransport::is_outbound)
+    }
+
+    /// Returns a shell command that kills the host's end of `engine`'s connections as `user`.
+    pub fn disconnect_command(&self, user: &str) -> String {
+        if self.are_outbound() {
+            "systemctl kill --kill-whom=main --signal=KILL engine-agent".to_owned()
+        } else {
+            format!("pkill -KILL -f '^sshd: {user}'")
+        }
+    }
 }
 
 impl BusTransport {
     /// Starts a bus for these hosts if the environment selects one, and makes every program that
     /// the test starts use it.
     pub(super) fn start_if_selected(hosts: &Hosts) -> Option<BusTransport> {
-        let name = selected().filter(|name| name != "ssh")?;
-        assert!(["worker", "outbound"].contains(&name.as_str()), "unknown transport `{name}`");
+        let name = selected()?;
         eprintln!("this test runs with ENGINE_TRANSPORT={name}");
         let bus = Bus::at(&hosts.gateway(), 1).expect("a NATS server");
         let worker = if name == "worker" {
@@ -54,7 +75,8 @@ impl BusTransport {
             bus.trust(&addresses.iter().map(String::as_str).collect::<Vec<_>>());
             None
         };
-        let transport = BusTransport { worker, bus };
+        let transport =
+            BusTransport { worker, first_handshake: bus.tap_first("engine.worker.*"), bus };
         (0..hosts.count()).for_each(|index| transport.prepare_host(hosts, index));
         set_shared_environment(vec![
             ("ENGINE_BUS".into(), transport.bus.url().into()),
@@ -64,7 +86,7 @@ impl BusTransport {
     }
 
     /// Returns true if the hosts connect to the bus themselves.
-    pub(super) fn is_outbound(&self) -> bool {
+    fn is_outbound(&self) -> bool {
         self.worker.is_none()
     }
 
@@ -98,5 +120,11 @@ impl BusTransport {
 impl Drop for BusTransport {
     fn drop(&mut self) {
         set_shared_environment(Vec::new());
+        let was_used =
+            String::from_utf8_lossy(&self.first_handshake.lock().unwrap()).contains("MSG ");
+        assert!(
+            was_used || std::thread::panicking(),
+            "this test never used the bus; if it cannot, list it in tests/transports"
+        );
     }
 }

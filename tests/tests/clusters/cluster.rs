@@ -72,11 +72,7 @@ impl Cluster {
         let (head, _) = text.split_once("  hosts:\n").unwrap();
         let mut text =
             head.replace("{{ inventory_dir }}/../loom", &build.to_string_lossy()) + variables;
-        text += &format!("    ansible_ssh_private_key_file: {}\n", self.hosts.key().display());
-        text += &format!(
-            "    ansible_ssh_common_args: -o UserKnownHostsFile={}\n  hosts:\n",
-            self.hosts.known_hosts().display()
-        );
+        text += &format!("{}  hosts:\n", self.hosts.connection_variables());
         for index in 0..count {
             text += &format!(
                 "    loom-{index}:\n      ansible_host: {}\n      private_ip: {}\n",

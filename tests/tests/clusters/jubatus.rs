@@ -49,11 +49,8 @@ impl Cluster {
             "jubatus:\n{}",
             tail.replace("{{ inventory_dir }}/..", &self.programs().to_string_lossy())
         );
-        text += &format!("    ansible_ssh_private_key_file: {}\n", self.hosts.key().display());
-        text += &format!(
-            "    ansible_ssh_common_args: -o UserKnownHostsFile={}\n    zookeeper_tick: 500\n{variables}",
-            self.hosts.known_hosts().display()
-        );
+        text += &self.hosts.connection_variables();
+        text += &format!("    zookeeper_tick: 500\n{variables}");
         std::fs::write(self.checkout.path("inventory/jubatus.yaml"), text).unwrap();
     }
 

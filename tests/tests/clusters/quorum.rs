@@ -85,11 +85,7 @@ impl Cluster {
             );
         }
         text += &format!("    quorum_catalog: {}\n    quorum_backends: {BACKENDS}\n", self.catalog);
-        text += &format!("    ansible_ssh_private_key_file: {}\n", self.hosts.key().display());
-        text += &format!(
-            "    ansible_ssh_common_args: -o UserKnownHostsFile={}\n  hosts:\n",
-            self.hosts.known_hosts().display()
-        );
+        text += &format!("{}  hosts:\n", self.hosts.connection_variables());
         for index in 0..count {
             text += &format!(
                 "    quorum-{index}:\n      ansible_host: {0}\n      private_ip: {0}\n",

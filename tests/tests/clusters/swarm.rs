@@ -62,11 +62,7 @@ impl Cluster {
              pgpool_health_period: 2\n    pgpool_health_retries: 1\n    pgpool_connections: 16\n{variables}",
             self.virtual_ip()
         );
-        text += &format!("    ansible_ssh_private_key_file: {}\n", self.hosts.key().display());
-        text += &format!(
-            "    ansible_ssh_common_args: -o UserKnownHostsFile={}\n  hosts:\n",
-            self.hosts.known_hosts().display()
-        );
+        text += &format!("{}  hosts:\n", self.hosts.connection_variables());
         for index in 0..count {
             text += &format!(
                 "    swarm-{index}:\n      ansible_host: {0}\n      private_ip: {0}\n",

@@ -1,5 +1,7 @@
 //! Changes to login access do not lock anyone out, even without `revert_after`.
 
+#![expect(clippy::unwrap_used, reason = "a test fails by panicking")]
+
 use tests::{Hosts, Program};
 
 const SITE: &str = r#"
@@ -48,9 +50,8 @@ const SITE: &str = r#"
       systemd: {name: ssh, state: restarted}
 "#;
 
-#[test]
-fn nobody_is_locked_out() {
-    let Some(hosts) = Hosts::for_test(1, &["ufw", "iptables"]) else { return };
+/// Returns a function that applies one change of [`SITE`], asserts the exit code and returns stderr.
+fn applier(hosts: &Hosts) -> impl Fn(i32, &str) -> String {
     let folder = tempfile::tempdir().unwrap();
     let write = |name: &str, text: &str| std::fs::write(folder.path().join(name), text).unwrap();
     write("hosts.yaml", &hosts.inventory("ubuntu"));
@@ -59,12 +60,26 @@ fn nobody_is_locked_out() {
         "harden.sh",
         "#!/bin/sh\nsed -i 's/^ubuntu:[^:]*:/ubuntu:!:/' /etc/shadow; rm -r ~ubuntu/.ssh\n",
     );
-    let apply = |code, change: &str| {
+    move |code, change| {
         let change = format!("change={change}");
         let args = ["apply", "--yes", "-i", "hosts.yaml", "-T", "3", "-e", &change];
         Program::engine(args, folder.path(), folder.path()).run().expect(code).err
-    };
-    let sh = |line: &str| hosts.sh(0, line);
+    }
+}
+
+#[track_caller]
+fn assert_rolled_back(output: &str, resource: &str) {
+    assert!(
+        output.contains("and they were rolled back")
+            && output.contains(&format!("restored: {resource}")),
+        "{resource}: {output}"
+    );
+}
+
+#[test]
+fn ssh_logins_stay_possible() {
+    let Some(hosts) = Hosts::for_test(1, &["ufw", "iptables"]) else { return };
+    let apply = applier(&hosts);
 
     assert!(!apply(0, "nothing").contains("open"));
 
@@ -72,30 +87,33 @@ fn nobody_is_locked_out() {
     assert!(output.contains("port 22/tcp of ufw was left open for ssh"), "{output}");
     let output = apply(0, "firewall");
     assert!(output.contains("no changes") || !output.contains("left open"), "{output}");
-    let output = apply(3, "rule");
-    assert!(
-        output.contains("and they were rolled back") && output.contains("restored: firewall rule"),
-        "{output}"
-    );
-    sh("ufw disable");
+    assert_rolled_back(&apply(3, "rule"), "firewall rule");
+    hosts.sh(0, "ufw disable");
 
-    for (change, kept) in [
+    for (change, resource) in [
         ("sshd", "file /etc/ssh/sshd_config.d/who.conf"),
         ("keys", "file /home/ubuntu/.ssh"),
         ("shell", "user ubuntu"),
-        ("sudo", "file /etc/sudoers.d/ubuntu"),
         ("folder", "directory /etc/ssh"),
         ("script", "directory /home/ubuntu/.ssh"),
-        ("account", "user ubuntu"),
         ("mode", "directory /home/ubuntu"),
     ] {
-        let output = apply(3, change);
-        assert!(
-            output.contains("and they were rolled back")
-                && output.contains(&format!("restored: {kept}")),
-            "{change}: {output}"
-        );
+        assert_rolled_back(&apply(3, change), resource);
     }
+
+    let output = apply(0, "port");
+    assert!(output.contains("set `ansible_port: 2222`"), "{output}");
+}
+
+/// These changes would lock the controller out over any transport.
+#[test]
+fn the_login_user_keeps_its_account_privileges_and_network() {
+    let Some(hosts) = Hosts::for_test(1, &["ufw", "iptables"]) else { return };
+    let apply = applier(&hosts);
+    let sh = |line: &str| hosts.sh(0, line);
+
+    assert_rolled_back(&apply(3, "sudo"), "file /etc/sudoers.d/ubuntu");
+    assert_rolled_back(&apply(3, "account"), "user ubuntu");
 
     // The host keeps no rollback data for `raw` tasks.
     let output = apply(0, "raw");
@@ -103,10 +121,6 @@ fn nobody_is_locked_out() {
     sh(
         "echo 'ubuntu ALL=(ALL) NOPASSWD:ALL' >/etc/sudoers.d/ubuntu; chmod 440 /etc/sudoers.d/ubuntu",
     );
-
-    let output = apply(0, "port");
-    assert!(output.contains("set `ansible_port: 2222`"), "{output}");
-    sh("rm /etc/ssh/sshd_config.d/port.conf; systemctl restart ssh");
 
     let output = apply(3, "cut");
     assert!(output.contains("restored: chain"), "{output}");

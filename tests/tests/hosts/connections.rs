@@ -130,6 +130,8 @@ fn errors_are_reported() {
     settings.add_filter(&case.folder.path().to_string_lossy(), "[folder]");
     settings.add_filter(&case.hosts.folder().to_string_lossy(), "[hosts]");
     settings.add_filter(r"SHA256:[\w+/]+", "SHA256:[key]");
+    // A worker adds its name to the errors that it reports.
+    settings.add_filter("note: worker `worker`\n", "");
     let expect = |name: &str, run: Run| {
         assert_ne!(run.code, 0, "{name}: expected a failure:\n{}", run.err);
         settings.bind(|| {
@@ -198,7 +200,7 @@ fn other_hosts_continue_if_an_agent_or_connection_dies() {
     assert!(after(0) && !after(1), "{}", run.err);
 
     std::fs::remove_file(case.hosts.root(0).join("home/ubuntu/after")).unwrap();
-    let run = killed("pkill -9 -f '^sshd: ubuntu'");
+    let run = killed(&case.hosts.disconnect_command("ubuntu"));
     assert!(run.err.contains("connection to node-1 lost"), "{}", run.err);
     assert!(after(0) && !after(1), "{}", run.err);
     let gone = format!("for i in $(seq 50); do {agent} || exit 0; sleep 0.1; done; exit 1");

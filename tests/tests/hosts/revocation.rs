@@ -51,6 +51,19 @@ impl<'a> Apply<'a> {
         apply
     }
 
+    /// Like [`Apply::start`], but kills the controller during the long task.
+    fn start_and_kill(
+        hosts: &'a Hosts,
+        index: usize,
+        tasks: &str,
+        last_command: &str,
+    ) -> Apply<'a> {
+        let apply = Apply::start(hosts, index, tasks, last_command);
+        std::thread::sleep(Duration::from_millis(500));
+        apply.signal(Signal::KILL);
+        apply
+    }
+
     fn signal(&self, signal: Signal) {
         kill_process(Pid::from_child(&self.process), signal).unwrap();
     }
@@ -123,34 +136,35 @@ fn losing_the_controller_restores_nothing() {
     }
 }
 
+/// The host detects this by itself, and undoes only the cause.
 #[test]
-fn a_real_lockout_is_rolled_back_when_the_controller_is_ended() {
-    let Some(hosts) = Hosts::for_test(4, &["ufw", "iptables"]) else { return };
+fn a_firewall_lockout_is_rolled_back_when_the_controller_is_killed() {
+    let Some(hosts) = Hosts::for_test(2, &["ufw", "iptables"]) else { return };
+    let killed = [(0, "INPUT"), (1, "OUTPUT")].map(|(index, chain)| {
+        let tasks =
+            format!("{REVOKE}\n    - iptables: {{chain: {chain}, source: 192.0.2.2, jump: DROP}}");
+        Apply::start_and_kill(&hosts, index, &tasks, &format!("iptables -P {chain} DROP"))
+    });
+    for apply in &killed {
+        apply.wait_until_reachable();
+        apply.assert_credentials_revoked();
+    }
+}
 
-    // The host detects these by itself, and undoes only their cause.
-    let cut = |chain: &str| {
-        format!("{REVOKE}\n    - iptables: {{chain: {chain}, source: 192.0.2.2, jump: DROP}}")
-    };
+#[test]
+fn an_ssh_lockout_is_rolled_back_when_the_controller_is_stopped() {
+    let Some(hosts) = Hosts::for_test(2, &["ufw", "iptables"]) else { return };
+
+    // The host detects this by itself, and undoes only the cause.
     let broken_sshd = format!(
         "{REVOKE}\n    - copy: {{dest: /etc/ssh/sshd_config.d/typo.conf, content: Prot 22}}\n    - {{systemd: {{name: ssh, state: stopped}}}}"
     );
-    let killed = [
-        (cut("INPUT"), "iptables -P INPUT DROP"),
-        (cut("OUTPUT"), "iptables -P OUTPUT DROP"),
-        (broken_sshd, "true"),
-    ];
-    let kill = |(index, (tasks, last_command)): (usize, &(String, &str))| {
-        let apply = Apply::start(&hosts, index, tasks, last_command);
-        std::thread::sleep(Duration::from_millis(500));
-        apply.signal(Signal::KILL);
-        apply
-    };
-    let killed: Vec<Apply<'_>> = killed.iter().enumerate().map(kill).collect();
+    let killed = Apply::start_and_kill(&hosts, 0, &broken_sshd, "true");
 
     // Only the controller can detect that its own key no longer works.
     let mut terminated = Apply::start(
         &hosts,
-        3,
+        1,
         "\n    - copy: {dest: /root/.ssh/authorized_keys, content: ''}",
         "true",
     );
@@ -163,11 +177,9 @@ fn a_real_lockout_is_rolled_back_when_the_controller_is_ended() {
     );
     terminated.wait_until_reachable();
 
-    for apply in &killed {
-        apply.wait_until_reachable();
-        apply.assert_credentials_revoked();
-    }
-    let folder = hosts.folder().join("controller-2");
+    killed.wait_until_reachable();
+    killed.assert_credentials_revoked();
+    let folder = hosts.folder().join("controller-0");
     let plan = || {
         tests::Program::engine(["plan", "-i", "hosts.yaml"], &folder, &folder).run().expect(0).err
     };

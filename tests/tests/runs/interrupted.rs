@@ -227,7 +227,9 @@ impl Fixture<'_> {
                 send("-INT");
             }
             "agent killed" => drop(self.hosts.run(self.index, "pkill -KILL -f '[a]gent'")),
-            "connection lost" => drop(self.hosts.run(self.index, "pkill -KILL -f '^sshd: root@'")),
+            "connection lost" => {
+                drop(self.hosts.run(self.index, &self.hosts.disconnect_command("root")))
+            }
             signal => send(&format!("-{signal}")),
         }
         apply.wait().unwrap();

@@ -383,6 +383,7 @@ fn seventeen_days_of_a_small_team() {
         let args = format!("-o UserKnownHostsFile={}", hosts.known_hosts().display());
         let all = team.names.iter().enumerate().take(count).map(|(index, name)| {
             let host = serde_json::json!({
+                "ansible_connection": if hosts.are_outbound() { "bus" } else { "ssh" },
                 "ansible_host": hosts.address(index), "ansible_user": "root", "sites": ["c"],
                 "ansible_ssh_private_key_file": hosts.key(), "ansible_ssh_common_args": args,
             });

@@ -82,7 +82,7 @@ fn reboots_and_lost_connections_leave_no_trace() {
     });
     // One host reboots, one loses its session, and one drops off the network.
     let _ = hosts.run(0, "systemctl reboot");
-    hosts.sh(1, "pkill -KILL -f '^sshd: ubuntu'");
+    hosts.sh(1, &hosts.disconnect_command("ubuntu"));
     hosts.unplug(2).unwrap();
     let output = apply.wait_with_output().unwrap();
     let printed = String::from_utf8_lossy(&output.stderr).into_owned();
