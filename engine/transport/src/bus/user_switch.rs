@@ -49,7 +49,8 @@ impl SessionUser {
     }
 
     /// Returns a script that runs `script` as this user, in the user's home directory.
-    /// `ENGINE_BUS_AGENT` lets the lockout guard find the connection to the bus.
+    /// `ENGINE_BUS_AGENT` and `ENGINE_BUS_USER` let the lockout guard find the connection to the
+    /// bus and the login user.
     pub(super) fn wrap(&self, script: &str) -> String {
         let in_home = format!("cd 2>/dev/null || cd /; {script}");
         match self {
@@ -57,14 +58,15 @@ impl SessionUser {
             // systemd sets neither variable for a service without `User=`.
             SessionUser::Agent => format!(
                 "USER=${{USER:-$(id -un)}}; LOGNAME=${{LOGNAME:-$USER}}; ENGINE_BUS_AGENT=$PPID; \
-                 export USER LOGNAME ENGINE_BUS_AGENT; {in_home}"
+                 ENGINE_BUS_USER=$USER; export USER LOGNAME ENGINE_BUS_AGENT ENGINE_BUS_USER; \
+                 {in_home}"
             ),
             // Root's environment may hold secrets, and paths that the user cannot write to.
             SessionUser::Other(user) => format!(
                 "exec env -i PATH={USER_PATH} ${{LANG:+\"LANG=$LANG\"}} ENGINE_BUS_AGENT=$PPID \
-                 su -s /bin/sh {} -c {}",
-                quote(user),
-                quote(&in_home)
+                 ENGINE_BUS_USER={user} su -s /bin/sh {user} -c {}",
+                quote(&in_home),
+                user = quote(user)
             ),
         }
     }

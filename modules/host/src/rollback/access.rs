@@ -133,7 +133,7 @@ impl Host {
             user: &login.user,
             home: Path::new(&login.home),
             shell: Path::new(&login.shell),
-            port: login.port,
+            ssh_port: login.ssh_port,
         };
         let now = LoginState::read(self, &target, &last);
         *LAST_LOGIN_STATE.lock().unwrap_or_else(PoisonError::into_inner) = Some(now.clone());
@@ -515,7 +515,7 @@ pub fn open_ssh_port(host: &mut Host, id: &str) -> Option<String> {
     let backend = [Backend::Ufw, Backend::Firewalld, Backend::Iptables]
         .into_iter()
         .find(|backend| backend.name() == enabled_backend)?;
-    let port = login().map_or(22, |login| login.port);
+    let port = login().and_then(|login| login.ssh_port).unwrap_or(22);
     host.begin(true, Vec::new());
     let opening = OpenPorts::parse(&port.to_string(), None).ok()?;
     let opened = host.firewall().converge(backend, &[opening], true, true, None);
@@ -526,7 +526,7 @@ pub fn open_ssh_port(host: &mut Host, id: &str) -> Option<String> {
 /// Returns a message that names the firewall and the port, if applying the plan would block the SSH
 /// port of this connection.
 pub fn predicted_lockout(host: &mut Host) -> Option<String> {
-    let port = login()?.port;
+    let port = login()?.ssh_port?;
     host.begin(false, Vec::new());
     let backend = host.firewall().would_block_port(port).ok().flatten()?;
     Some(format!("{} would refuse port {port}", backend.name()))

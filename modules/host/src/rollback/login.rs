@@ -11,29 +11,36 @@ pub(super) struct Login {
     pub user: String,
     pub home: String,
     pub shell: String,
-    /// The port on which sshd accepted the connection.
-    pub port: u16,
+    /// The port on which sshd accepted the connection; `None` on an outbound-only host.
+    pub ssh_port: Option<u16>,
 }
 
-/// Returns the user and port of the SSH login that this agent runs under, found once from its
-/// ancestor processes; `None` if none of them is an sshd.
+/// Returns the login that this agent runs under, found once from its ancestor processes; `None` if
+/// the controller uses neither SSH nor a bus.
 pub(super) fn login() -> Option<&'static Login> {
     static LOGIN: OnceLock<Option<Login>> = OnceLock::new();
     let find = || {
-        let ancestor_ids = ancestors(std::process::id());
-        let is_sshd = |id: &&u32| {
-            fs::read_to_string(format!("/proc/{id}/comm"))
-                .is_ok_and(|name| name.starts_with("sshd"))
+        let mut users = parse_passwd(&fs::read_to_string("/etc/passwd").ok()?).into_iter();
+        let (user, ssh_port) = if let Some(name) = inherited_variable("ENGINE_BUS_USER=") {
+            (users.find(|user| user.name == name)?, None)
+        } else {
+            let uid = ssh_login_uid()?;
+            let port = ssh_connection().map_or(22, |connection| connection.server_port);
+            (users.find(|user| user.uid == uid)?, Some(port))
         };
-        // The sshd process that serves a login runs as the logged-in user.
-        let uid = fs::metadata(format!("/proc/{}", ancestor_ids.iter().find(is_sshd)?)).ok()?.uid();
-        let user = parse_passwd(&fs::read_to_string("/etc/passwd").ok()?)
-            .into_iter()
-            .find(|user| user.uid == uid)?;
-        let port = ssh_connection().map_or(22, |connection| connection.server_port);
-        Some(Login { user: user.name, home: user.home, shell: user.shell, port })
+        Some(Login { user: user.name, home: user.home, shell: user.shell, ssh_port })
     };
     LOGIN.get_or_init(find).as_ref()
+}
+
+/// Returns the user ID of the nearest sshd among this process's ancestors. The sshd process that
+/// serves a login runs as the logged-in user.
+fn ssh_login_uid() -> Option<u32> {
+    let is_sshd = |id: &u32| {
+        fs::read_to_string(format!("/proc/{id}/comm")).is_ok_and(|name| name.starts_with("sshd"))
+    };
+    let sshd = ancestors(std::process::id()).into_iter().find(is_sshd)?;
+    Some(fs::metadata(format!("/proc/{sshd}")).ok()?.uid())
 }
 
 /// The TCP ports of the SSH connection that this agent runs under.
@@ -65,9 +72,14 @@ pub(super) fn ssh_connection() -> Option<SshConnection> {
 /// Returns the ID of the process that connects this host to a message bus, if this agent runs
 /// under it.
 pub(super) fn bus_agent() -> Option<u32> {
+    inherited_variable("ENGINE_BUS_AGENT=")?.parse().ok()
+}
+
+/// Like `variable_of`, for this process or, since `sudo` removes variables, the nearest ancestor
+/// that has it.
+fn inherited_variable(prefix: &str) -> Option<String> {
     let own_pid = std::process::id();
-    let mut processes = std::iter::once(own_pid).chain(ancestors(own_pid));
-    processes.find_map(|id| variable_of(id, "ENGINE_BUS_AGENT=")?.parse().ok())
+    std::iter::once(own_pid).chain(ancestors(own_pid)).find_map(|id| variable_of(id, prefix))
 }
 
 /// Returns the value that follows `prefix` in the environment that a process was started with.

@@ -43,7 +43,7 @@ pub(super) struct LoginTarget<'a> {
     pub(super) user: &'a str,
     pub(super) home: &'a Path,
     pub(super) shell: &'a Path,
-    pub(super) port: u16,
+    pub(super) ssh_port: Option<u16>,
 }
 
 /// A snapshot of one path.
@@ -142,7 +142,7 @@ impl LoginState {
             paths,
             accounts,
             databases,
-            is_listening: is_listening(target.port),
+            is_listening: target.ssh_port.is_some_and(is_listening),
             rules: nftables_generation(),
         }
     }
