@@ -78,6 +78,21 @@ fn stderr_is_complete_although_the_exit_code_arrives_first() {
 }
 
 #[test]
+fn offline_hosts_share_one_search() {
+    let Some(bus) = Bus::new() else { return };
+    let names: Vec<String> = (0..10).map(|number| format!("edge-{number}")).collect();
+    bus.trust(&names.iter().map(String::as_str).collect::<Vec<_>>());
+    let _online = bus.work("edge-9", &["agent"]);
+    let traffic = bus.tap();
+    let inventory = "all:\n  hosts:\n    edge-[0:9]: {ansible_connection: bus}\n";
+    let run = bus.apply(inventory, "    - raw: 'true'\n", &[]).expect(4);
+    assert!(run.err.contains("1 changed, 9 unreachable"), "{}", run.err);
+    let queries =
+        String::from_utf8_lossy(&traffic.lock().unwrap()).matches("MSG engine.workers ").count();
+    assert!((2..9).contains(&queries), "{queries} queries");
+}
+
+#[test]
 fn run_survives_a_broker_restart() {
     let Some(bus) = Bus::new() else { return };
     bus.trust(&["edge"]);

@@ -8,22 +8,34 @@ use language::diagnostic::{Diagnostic, Kind, Result};
 use sha2::{Digest, Sha256};
 use std::collections::HashMap;
 use std::sync::{Mutex, MutexGuard, PoisonError};
-use std::time::Duration;
+use std::time::{Duration, Instant};
 
-/// Discovery timeouts for the first attempt and the retry.
-const DISCOVERY_TIMEOUTS: [Duration; 2] = [Duration::from_millis(700), Duration::from_secs(5)];
+const FIRST_DISCOVERY_TIMEOUT: Duration = Duration::from_millis(700);
+const RETRY_DISCOVERY_TIMEOUT: Duration = Duration::from_secs(5);
 
 /// How long to wait for more workers once a suitable one has replied, so that a dead worker does
 /// not delay every run.
 const DISCOVERY_GRACE_PERIOD: Duration = Duration::from_millis(200);
 
+/// Every outbound-only host counts as a worker, so an error cannot list them all.
+const MAX_LISTED_WORKERS: usize = 10;
+
 /// The trusted workers, and those that are online.
 pub(super) struct Directory {
     trusted: Vec<KeyLine>,
     folder: BusFolder,
-    online: tokio::sync::Mutex<Vec<Announcement>>,
+    discovery: tokio::sync::Mutex<Discovery>,
     /// The number of hosts that each worker serves in this run.
     hosts_per_worker: Mutex<HashMap<String, usize>>,
+}
+
+/// The result of the latest query for workers.
+#[derive(Default)]
+struct Discovery {
+    online: Vec<Announcement>,
+    /// When the query was sent, if it was a retry that waited for its whole timeout. Every worker
+    /// that was online then has had time to reply.
+    complete_as_of: Option<Instant>,
 }
 
 impl Directory {
@@ -31,7 +43,7 @@ impl Directory {
         Directory {
             trusted,
             folder,
-            online: tokio::sync::Mutex::default(),
+            discovery: tokio::sync::Mutex::default(),
             hosts_per_worker: Mutex::default(),
         }
     }
@@ -98,14 +110,20 @@ impl Directory {
         client: &Client,
         is_sufficient: impl Fn(&[Announcement]) -> bool,
     ) -> Result<Vec<Announcement>> {
-        let mut online = self.online.lock().await;
-        for timeout in DISCOVERY_TIMEOUTS {
-            if is_sufficient(&online) {
+        let requested_at = Instant::now();
+        let mut discovery = self.discovery.lock().await;
+        // Offline hosts wait for the same query, rather than each for its own in turn.
+        let is_current = discovery.complete_as_of.is_some_and(|sent_at| sent_at >= requested_at);
+        for timeout in [FIRST_DISCOVERY_TIMEOUT, RETRY_DISCOVERY_TIMEOUT] {
+            if is_current || is_sufficient(&discovery.online) {
                 break;
             }
-            *online = self.discover(client, timeout, &is_sufficient).await?;
+            let sent_at = Instant::now();
+            let online = self.discover(client, timeout, &is_sufficient).await?;
+            let is_complete = sent_at.elapsed() >= RETRY_DISCOVERY_TIMEOUT;
+            *discovery = Discovery { online, complete_as_of: is_complete.then_some(sent_at) };
         }
-        Ok(online.clone())
+        Ok(discovery.online.clone())
     }
 
     /// Broadcasts a query for workers and collects the announcements of trusted ones for at most
@@ -149,13 +167,17 @@ impl Directory {
     /// Returns the error that no worker reaches `host`, listing those that did answer.
     fn no_worker_error(&self, host: &str, why: &str, online: &[Announcement]) -> Box<Diagnostic> {
         let error = Diagnostic::new(Kind::Unreachable, format!("{host} cannot be reached: {why}"));
-        let online_names: Vec<String> = online
+        let mut online_names: Vec<String> = online
             .iter()
+            .take(MAX_LISTED_WORKERS)
             .map(|worker| match &worker.site {
                 Some(site) => format!("`{}` (site `{site}`)", worker.name),
                 None => format!("`{}`", worker.name),
             })
             .collect();
+        if online.len() > MAX_LISTED_WORKERS {
+            online_names.push(format!("and {} more", online.len() - MAX_LISTED_WORKERS));
+        }
         let note = if online_names.is_empty() {
             "no trusted worker responds".to_owned()
         } else {
