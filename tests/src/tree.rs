@@ -16,6 +16,9 @@ const COMPARED_DIRECTORIES: [&str; 8] =
 const SELF_UPDATING_PATHS: [&str; 4] =
     ["var/lib/systemd", "var/lib/private", "var/lib/sudo", "var/lib/dhcp"];
 
+/// The files with which the harness connects an outbound-only host to the bus. They differ by host.
+const BUS_AGENT_PATHS: [&str; 2] = ["opt/engine-bus", "etc/systemd/system/engine-agent.service"];
+
 /// Prefixes of transient units that are created for each login or container.
 const TRANSIENT_UNITS: [&str; 6] =
     ["session-", "user@", "user-runtime-dir@", "run-user-", "run-docker", "var-lib-docker"];
@@ -94,7 +97,12 @@ fn files(root: &Path, without: &[&str]) -> BTreeMap<String, String> {
 }
 
 fn walk(root: &Path, path: &Path, without: &[&str], entries: &mut BTreeMap<String, String>) {
-    if SELF_UPDATING_PATHS.iter().chain(without).any(|w| Path::new(w) == path) {
+    if SELF_UPDATING_PATHS
+        .iter()
+        .chain(&BUS_AGENT_PATHS)
+        .chain(without)
+        .any(|w| Path::new(w) == path)
+    {
         return;
     }
     let full = root.join(path);

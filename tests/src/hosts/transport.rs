@@ -49,6 +49,13 @@ impl Hosts {
         self.transport.as_ref().is_some_and(BusTransport::is_outbound)
     }
 
+    /// Gives an outbound-only host a new connection to the bus. Does nothing for other hosts.
+    pub fn reconnect_if_outbound(&self, index: usize) {
+        if self.are_outbound() {
+            restart_bus_agent(self, index);
+        }
+    }
+
     /// Returns a shell command that kills the host's end of `engine`'s connections as `user`.
     pub fn disconnect_command(&self, user: &str) -> String {
         if self.are_outbound() {
@@ -111,10 +118,18 @@ impl BusTransport {
             self.bus.url()
         );
         std::fs::write(root.join("etc/systemd/system/engine-agent.service"), unit).unwrap();
-        hosts.sh(index, "systemctl enable --now engine-agent");
-        let log = || hosts.sh(index, "journalctl -q -o cat -u engine-agent");
-        soon(|| log().contains("waits for controllers").then_some(())).expect("a host on the bus");
+        hosts.sh(index, "systemctl enable engine-agent");
+        restart_bus_agent(hosts, index);
     }
+}
+
+/// Starts or restarts a host's connection to the bus, and waits until it is ready.
+fn restart_bus_agent(hosts: &Hosts, index: usize) {
+    hosts.sh(index, "systemctl restart engine-agent");
+    let log = "journalctl -q -o cat \
+        _SYSTEMD_INVOCATION_ID=$(systemctl show -p InvocationID --value engine-agent)";
+    soon(|| hosts.sh(index, log).contains("waits for controllers").then_some(()))
+        .expect("a host on the bus");
 }
 
 impl Drop for BusTransport {

@@ -160,6 +160,8 @@ impl Cluster {
     fn close_ports(&self, index: usize) {
         std::fs::write(self.hosts.root(index).join("etc/nftables.conf"), FILTER).unwrap();
         self.hosts.sh(index, "systemctl enable --now nftables 2>&1");
+        // Connection tracking starts only now, and does not recognise an idle connection.
+        self.hosts.reconnect_if_outbound(index);
     }
 }
 

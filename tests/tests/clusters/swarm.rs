@@ -15,6 +15,12 @@ const SECRET: &str = "a secret that nobody may see";
 const SSH_ONLY_FIREWALL: &str = "printf 'table inet filter { chain input { type filter hook input priority filter; policy drop; \
     ct state established,related accept; iif lo accept; tcp dport 22 accept; }; }\\n' >/etc/nftables.conf; systemctl enable --now nftables 2>&1";
 
+fn close_ports(hosts: &Hosts, index: usize) {
+    hosts.sh(index, SSH_ONLY_FIREWALL);
+    // Connection tracking starts only now, and does not recognise an idle connection.
+    hosts.reconnect_if_outbound(index);
+}
+
 struct Cluster {
     hosts: Hosts,
     checkout: Checkout,
@@ -23,7 +29,7 @@ struct Cluster {
 impl Cluster {
     fn new(count: usize) -> Option<Cluster> {
         let hosts = Hosts::for_test(count, &SERVICES)?;
-        (0..count).for_each(|index| drop(hosts.sh(index, SSH_ONLY_FIREWALL)));
+        (0..count).for_each(|index| close_ports(&hosts, index));
         hosts.sh(0, include_str!("swarm/image.sh"));
         let checkout = Checkout::new();
         std::fs::copy(hosts.root(0).join("root/app.tar.gz"), checkout.path("app.tar.gz")).unwrap();
@@ -296,7 +302,7 @@ fn three_servers_become_a_cluster_that_survives_one() {
     // The swarm leader, which is also the database primary, dies. The others continue, and a new
     // host replaces it.
     cluster.hosts.replace(0).unwrap();
-    cluster.hosts.sh(0, SSH_ONLY_FIREWALL);
+    close_ports(&cluster.hosts, 0);
     cluster.expect_written(2, "two");
     expect_refused(
         &cluster.plan(3, &["--limit", "swarm-0"]),
