@@ -601,7 +601,7 @@ mod tests {
 
     #[test]
     fn decompression_bombs_are_refused() {
-        let mut bounded = SizeLimitedReader { from: io::repeat(0), left: 10 };
+        let mut bounded = SizeLimitedReader { inner: io::repeat(0), remaining_bytes: 10 };
         assert!(
             io::copy(&mut bounded, &mut io::sink())
                 .unwrap_err()

@@ -1,4 +1,4 @@
-# What `engine enroll` applies: a host gets the program, a key, and a service that connects it to the bus.
+# The playbook behind `engine enroll`. It installs the program, a key, and a service that connects the host to the bus.
 - hosts: "{{ enrolled_hosts }}"
   become: true
   vars:
@@ -6,19 +6,19 @@
     program: /usr/local/bin/engine
     over_bus: "{{ ansible_connection | default('ssh') == 'bus' }}"
   tasks:
-    - name: This program runs there
+    - name: Check the host's architecture
       assert:
         that: ansible_facts.architecture == architecture
-        fail_msg: "this is a program for {{ architecture }}; name one for {{ ansible_facts.architecture }} with `--program`"
+        fail_msg: "this binary is for {{ architecture }}; pass a binary for {{ ansible_facts.architecture }} with `--program`"
         quiet: true
     - name: Install the program
       copy: {src: "{{ own_program }}", dest: "{{ program }}", mode: "0755"}
-      notify: Connect anew
-    - name: Make a key
+      notify: Reconnect
+    - name: Generate a key
       command:
         argv: ["{{ program }}", bus, key, --bus-folder, "{{ folder }}", --name, "{{ inventory_hostname }}"]
         creates: "{{ folder }}/key"
-    - name: Ask for the public key
+    - name: Read the public key
       command:
         argv: ["{{ program }}", bus, key, --bus-folder, "{{ folder }}", --name, "{{ inventory_hostname }}"]
       register: key
@@ -29,8 +29,8 @@
       copy: {src: "{{ login_file }}", dest: "{{ folder }}/login", mode: "0600"}
       when: login_file is not none
       no_log: true
-      notify: Connect anew
-    - name: Describe the service
+      notify: Reconnect
+    - name: Write the unit file
       copy:
         dest: /etc/systemd/system/engine-agent.service
         mode: "0600"
@@ -50,7 +50,7 @@
 
           [Install]
           WantedBy=multi-user.target
-      notify: Connect anew
+      notify: Reconnect
     - name: Start the service
       systemd: {name: engine-agent, enabled: true, state: started, daemon_reload: true}
     - name: Trust the host
@@ -64,20 +64,20 @@
       become: false
   handlers:
     - name: Restart the service
-      listen: Connect anew
+      listen: Reconnect
       systemd: {name: engine-agent, state: restarted}
       when: not over_bus
     # The restart ends the connection that this task runs over.
     - name: Schedule a restart of the service
-      listen: Connect anew
+      listen: Reconnect
       command: systemd-run --on-active=2 --timer-property=AccuracySec=100ms systemctl restart engine-agent
       when: over_bus
     - name: Wait for the restart
-      listen: Connect anew
+      listen: Reconnect
       wait_for_connection: {delay: 5, timeout: 120}
       when: over_bus
     - name: Wait for the host to join the bus
-      listen: Connect anew
+      listen: Reconnect
       shell: |
         for attempt in $(seq 20); do
           start=$(systemctl show -p InvocationID --value engine-agent)
@@ -91,7 +91,7 @@
       failed_when: false
     # Hosts may be enrolled before the bus exists, so this does not fail the command.
     - name: Check that the host is on the bus
-      listen: Connect anew
+      listen: Reconnect
       fail: {msg: "the host is not on the bus yet, so keep sshd running; see `journalctl -u engine-agent` there"}
       when: not over_bus and joined.rc != 0
       ignore_errors: true

@@ -2,6 +2,7 @@
 
 use crate::check::{Finding, Report, Severity, check};
 use crate::cli::exit::CommandResult;
+use crate::cli::pluralize;
 use crate::cli::setup::config::Config;
 use crate::cli::setup::inventory::inventory_sources;
 use crate::cli::setup::options::InventoryOptions;
@@ -116,9 +117,6 @@ fn print_report(report: &Report) {
             report.wanted.join(", ")
         ));
     }
-    let pluralize = |number: usize, noun: &str| {
-        format!("{number} {noun}{}", if number == 1 { "" } else { "s" })
-    };
     let found = match (report.count(Severity::Error), report.count(Severity::Warning)) {
         (0, 0) => "nothing wrong".to_owned(),
         (errors, warnings) => {

@@ -167,7 +167,7 @@ fn rolled_back_error(
 
 #[cfg(test)]
 mod tests {
-    use crate::apply::module::revert_after::seconds;
+    use crate::apply::module::revert_after::parse_seconds;
 
     #[test]
     fn durations() {
