@@ -178,12 +178,12 @@ fn serve_modules(
         Start::AfterHandover(handover) => handover.restore(&mut host)?,
     };
     shutdown::watch(&children, &to_main);
-    let (reader_events, reader_children, held) =
+    let (reader_events, reader_children, run_stopped) =
         (to_main.clone(), Arc::clone(&children), Arc::new(AtomicBool::new(is_held)));
-    let reader_held = Arc::clone(&held);
+    let reader_run_stopped = Arc::clone(&run_stopped);
     thread::spawn(move || {
         let result =
-            receive(input, (&to_runner, &to_blobs, &reader_events), &mut download, &reader_held);
+            receive(input, (&to_runner, &to_blobs, &reader_events), &mut download, &reader_run_stopped);
         if let Err(error) = result {
             reader_children.end();
             // The main thread may already have returned for the same reason.
@@ -191,7 +191,7 @@ fn serve_modules(
         }
     });
     let runner = thread::spawn(move || {
-        run_all((find, full_agent), host, (&user, progress), &jobs, &to_main, &held)
+        run_all((find, full_agent), host, (&user, progress), &jobs, &to_main, &run_stopped)
     });
     let result = forward_events(&mut Output::new(output), &events, &children);
     if children.end() {
@@ -205,7 +205,7 @@ fn serve_modules(
         shutdown::wait_for_step();
     }
     sync_directories();
-    leftovers::leave();
+    leftovers::remove_tracking_directory();
     run_lock::release();
     result
 }
@@ -219,7 +219,7 @@ fn send_hello(
     let tree = host::tree();
     let claimed = claim.as_ref().map(try_lock_host);
     if claim.is_some() {
-        rollback::access::expect();
+        rollback::access::expect_heartbeats();
     }
     // Without the lock, these may change at any time.
     let pending = if claim.is_none() { pending_handlers::known(false) } else { Vec::new() };
@@ -307,7 +307,7 @@ fn receive(
     mut input: impl Read,
     (jobs, blobs, events): Senders<'_>,
     download: &mut Download,
-    held: &AtomicBool,
+    run_stopped: &AtomicBool,
 ) -> io::Result<()> {
     loop {
         let message = messages::read_frame(&mut input)?
@@ -351,7 +351,7 @@ fn receive(
                 continue;
             }
             ToAgent::Hold => {
-                held.store(true, Ordering::Relaxed);
+                run_stopped.store(true, Ordering::Relaxed);
                 continue;
             }
             ToAgent::Beat => {

@@ -51,3 +51,7 @@ pub(crate) mod agent {
     pub use crate::agent::resume_as_full_agent as take_over;
     pub use crate::agent::run_async_job as work_off;
 }
+
+pub(crate) mod registry {
+    pub use crate::registry::written_path as place_named;
+}

@@ -8,6 +8,9 @@ use protocol::value::{Map, Value};
 use std::borrow::Cow;
 use std::sync::OnceLock;
 
+#[doc(hidden)]
+pub use crate::compat::registry::*;
+
 /// Declares `MODULES` and `TRAITS` from the paths of the modules' files.
 macro_rules! register {
     ($($($path:ident)::+,)*) => {
@@ -296,11 +299,11 @@ pub fn stops_unit(module: &str, args: &Map) -> bool {
 /// Returns the path that a task writes to, from `path`, `dest`, `virtualenv`, `working_dir` or
 /// `chdir`; `None` if it has none or it is unknown. It ends with a slash if the module may create
 /// more below it.
-pub fn place_named(module: &str, args: &Map) -> Option<String> {
+pub fn written_path(module: &str, args: &Map) -> Option<String> {
     destination_path(find(module), args)
 }
 
-/// Returns the path that a task writes to, like `place_named`, for a module that was looked up
+/// Returns the path that a task writes to, like `written_path`, for a module that was looked up
 /// before. The core agent must not call [`find`], which would link all modules into it.
 pub(crate) fn destination_path(module: Option<&Module>, args: &Map) -> Option<String> {
     let names = ["path", "dest", "virtualenv", "working_dir", "chdir"];

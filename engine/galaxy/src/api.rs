@@ -263,7 +263,7 @@ impl Api {
             Some(json["next_link"].as_str().or_else(|| json["next"].as_str()).map(str::to_owned))
         })?;
         let newest =
-            tags.iter().max_by_key(|(tag, _)| version::loose(tag)).map(|(tag, _)| tag.clone());
+            tags.iter().max_by_key(|(tag, _)| version::tag_sort_key(tag)).map(|(tag, _)| tag.clone());
         let branch =
             role["github_branch"].as_str().filter(|branch| !branch.is_empty()).unwrap_or("master");
         let version =
@@ -277,7 +277,7 @@ impl Api {
         {
             let error = Diagnostic::input(format!("the role `{name}` has no version `{version}`"));
             let mut available: Vec<&str> = tags.iter().map(|(tag, _)| tag.as_str()).collect();
-            available.sort_by_key(|tag| std::cmp::Reverse(version::loose(tag)));
+            available.sort_by_key(|tag| std::cmp::Reverse(version::tag_sort_key(tag)));
             let available = available.iter().take(8).copied().collect::<Vec<_>>().join(", ");
             return Err(Box::new(error.note(format!("{} has {available}", self.server.name))));
         }

@@ -15,4 +15,9 @@ pub(crate) mod solve {
 
 pub(crate) mod version {
     pub use crate::version::incompatibility as unsuited;
+    pub use crate::version::tag_sort_key as loose;
+}
+
+pub(crate) mod requirements {
+    pub use crate::requirements::default_files as usual_files;
 }

@@ -257,6 +257,6 @@ pub fn locked_requirement(kind: Kind, locked: &Locked, required: &[Requirement])
         origin,
         signatures: Vec::new(),
         asked_by: "the lock file".into(),
-        place: language::source::Place::nowhere("lock file"),
+        place: language::source::Place::synthetic("lock file"),
     }
 }

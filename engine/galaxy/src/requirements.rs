@@ -8,6 +8,9 @@ use language::yaml::{self, Data, Node};
 use std::cell::RefCell;
 use std::path::{Path, PathBuf};
 
+#[doc(hidden)]
+pub use crate::compat::requirements::*;
+
 /// The default requirements files, in search order.
 const DEFAULT_FILES: [&str; 6] = [
     "requirements.yml",
@@ -117,7 +120,7 @@ impl Requirement {
 }
 
 /// Returns the requirements files that exist at the default locations in a project directory.
-pub fn usual_files(folder: &Path) -> Vec<PathBuf> {
+pub fn default_files(folder: &Path) -> Vec<PathBuf> {
     DEFAULT_FILES.iter().map(|name| folder.join(name)).filter(|path| path.is_file()).collect()
 }
 
@@ -134,7 +137,7 @@ pub fn how_to_install(kind: Kind, name: &str, start_path: &Path) -> Option<Strin
         })
     };
     for folder in start_path.ancestors().skip(1).take(MAX_PARENT_DIRS) {
-        let Some(file) = usual_files(folder).into_iter().find(lists_name) else { continue };
+        let Some(file) = default_files(folder).into_iter().find(lists_name) else { continue };
         let display_path = file.strip_prefix(&current_dir).unwrap_or(&file).display();
         let command = if folder == current_dir {
             "engine install".to_owned()
@@ -263,7 +266,7 @@ pub fn of_role(role: &str, file: &str, bytes: &[u8]) -> Result<Vec<Requirement>>
 /// # Errors
 /// Fails if the argument is none of these.
 pub fn of_word(kind: Kind, argument: &str) -> Result<Requirement> {
-    let node = Node::new(Place::nowhere("command line"), Data::Str(argument.into()));
+    let node = Node::new(Place::synthetic("command line"), Data::Str(argument.into()));
     let warnings = RefCell::default();
     let file = File { path: Path::new(""), depth: MAX_INCLUDE_DEPTH, warnings: &warnings };
     let mut requirement =

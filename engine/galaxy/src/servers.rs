@@ -1,7 +1,7 @@
 //! Galaxy server configuration, from `ansible.cfg`, the environment and options, and HTTP requests
 //! to those servers.
 
-use host::clients::http::{self, HttpError, Request, Response, same_place, without_password};
+use host::clients::http::{self, HttpError, Request, Response, may_forward_credentials, without_password};
 use language::diagnostic::{Diagnostic, Kind, Result};
 use language::locks::lock;
 use serde_json::Value as Json;
@@ -276,7 +276,7 @@ impl Server {
             ..Request::get(url)
         };
         request.agent = format!("engine/{}", env!("CARGO_PKG_VERSION"));
-        if same_place(&self.url, url) {
+        if may_forward_credentials(&self.url, url) {
             let header = match &self.login {
                 Login::None => None,
                 Login::Token(token) => Some(format!("Token {token}")),

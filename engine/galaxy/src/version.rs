@@ -124,7 +124,7 @@ pub fn incompatibility(requires_ansible: Option<&str>) -> Option<String> {
 
 /// Returns a sort key for role tags, which need not be valid versions. Numbers sort by value and
 /// words sort below numbers, so that a release comes after its pre-releases.
-pub fn loose(tag: &str) -> Vec<(bool, u64, String)> {
+pub fn tag_sort_key(tag: &str) -> Vec<(bool, u64, String)> {
     let tag = tag.strip_prefix(['v', 'V']).unwrap_or(tag);
     let mut parts: Vec<(bool, u64, String)> = Vec::new();
     for c in tag.chars() {
@@ -186,7 +186,7 @@ mod tests {
         let ordered =
             ["0.9", "1.0-beta", "1.0-rc1", "1.0-rc2", "v1.0", "1.0.1", "1.2", "v1.10.0", "2.0"];
         for pair in ordered.windows(2) {
-            assert!(loose(pair[0]) < loose(pair[1]), "{} < {}", pair[0], pair[1]);
+            assert!(tag_sort_key(pair[0]) < tag_sort_key(pair[1]), "{} < {}", pair[0], pair[1]);
         }
     }
 }

@@ -116,7 +116,7 @@ fn rendered_variable(
     if scope.lookup(variable).is_none() {
         return Ok(None);
     }
-    let place = language::source::Place::nowhere(variable);
+    let place = language::source::Place::synthetic(variable);
     let value = templates
         .value(&Node::new(place, Data::Str(format!("{{{{ {variable} }}}}").into())), scope)?;
     Ok(Some(value.reveal().clone())

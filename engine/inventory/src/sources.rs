@@ -107,7 +107,7 @@ pub fn is_list(source_name: &str) -> bool {
 /// Reads one `-i` argument into `builder`: a comma-separated list of hosts, a directory or a file.
 fn read_source(source_name: &str, builder: &mut InventoryBuilder) {
     if is_list(source_name) {
-        let place = Place { length: 0, ..Place::nowhere("--inventory") };
+        let place = Place { length: 0, ..Place::synthetic("--inventory") };
         builder.source = Some(PathBuf::from(source_name));
         for host in source_name.split(',').map(str::trim).filter(|h| !h.is_empty()) {
             builder.add_host_range(host, "ungrouped", &place);

@@ -13,6 +13,7 @@ pub(crate) mod files_checkout {
 pub(crate) mod files_planned {
     pub use crate::files::planned::mark_content_unknown as leave_open;
     pub use crate::files::planned::mark_removed as gone;
+    pub use crate::files::planned::record_possible_writer as may_make;
 }
 
 pub(crate) mod plugins_callbacks {
@@ -29,4 +30,14 @@ pub(crate) mod files_inputs {
 
 pub(crate) mod files_trust {
     pub use crate::files::trust::distrust_reason as doubt;
+    pub use crate::files::trust::is_world_writable as is_open_to_all;
+}
+
+pub(crate) mod template {
+    pub use crate::template::speculatively as guessing;
+    pub use crate::template::sole_expression as lone;
+}
+
+pub(crate) mod printable_markup_markdown {
+    pub use crate::printable::markup::markdown::escape_inline as words;
 }

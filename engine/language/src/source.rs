@@ -71,7 +71,7 @@ pub struct Place {
 
 impl Place {
     /// Returns a location outside any file, for values that the engine generates.
-    pub fn nowhere(name: &str) -> Place {
+    pub fn synthetic(name: &str) -> Place {
         Place { source: Source::new(name, ""), line: 0, column: 0, length: 0 }
     }
 }

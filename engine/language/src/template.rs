@@ -29,12 +29,12 @@ pub use crate::yaml::{to_folded_yaml, to_indented_yaml, to_yaml};
 use environment::Environments;
 pub use plugins::missing;
 use protocol::value::Value;
-pub use rendering::condition::{Condition, lone, reads_variables};
+pub use rendering::condition::{Condition, sole_expression, reads_variables};
 pub use rendering::memory::Allocator;
 use rendering::{condition, evaluate, files, gaps, plugins as user_plugins, variables};
 use scope::cache::{FileKey, NodeKey, RenderCache};
 pub use scope::configured::{Configured, configure, managed};
-pub use scope::guess::guessing;
+pub use scope::guess::speculatively;
 pub use scope::omit::OMIT;
 pub use scope::{Binding, Scope, Scopes};
 use std::path::PathBuf;
@@ -43,6 +43,9 @@ pub use syntax::free_variables::Names;
 pub use syntax::truth_values::{Kind, NoTruthValue};
 use values::frame::{Engine, Frame};
 use values::{convert, errors, identify, node_values, unreadable};
+
+#[doc(hidden)]
+pub use crate::compat::template::*;
 
 /// The template renderer. One instance serves the whole run and caches parsed templates.
 #[derive(Default)]
@@ -164,7 +167,7 @@ impl Templates {
     /// Uses static analysis to find why a condition cannot evaluate to a boolean. Returns `None` if
     /// it can, or if broken conditionals are allowed. `variable` returns a variable's type, if
     /// known.
-    pub fn no_truth_value(
+    pub fn non_boolean_reason(
         &self,
         condition: &str,
         variable: &dyn Fn(&str) -> Option<Kind>,
@@ -217,14 +220,14 @@ impl Templates {
     /// Renders an argument partially, for a plan. [`protocol::value::GAP`] replaces unknown values
     /// and the parts that depend on them, and [`crate::vault::REDACTED`] replaces secrets. Returns
     /// `None` if the rest cannot be rendered either.
-    pub fn sketch(&self, node: &Node, scope: &Arc<dyn Scope>) -> Option<String> {
+    pub fn render_partial(&self, node: &Node, scope: &Arc<dyn Scope>) -> Option<String> {
         let sketch = || gaps::text_with_gaps(node, &self.frame(scope));
         sketch().or_else(|| unreadable::with_all_defined(sketch).flatten())
     }
 
-    /// Renders a template file partially, as `sketch` does, with placeholders for unknown values
-    /// and secrets.
-    pub fn sketch_file(
+    /// Renders a template file partially, as `render_partial` does, with placeholders for unknown
+    /// values and secrets.
+    pub fn render_file_partial(
         &self,
         file: &Source,
         options: &[(&'static str, String)],
@@ -241,7 +244,7 @@ impl Templates {
     /// # Errors
     /// The same as [`Templates::value`].
     pub fn answer(&self, question: Question, scope: &Arc<dyn Scope>) -> Result<Option<Value>> {
-        let (frame, place) = (self.frame(scope), Place::nowhere("a plugin"));
+        let (frame, place) = (self.frame(scope), Place::synthetic("a plugin"));
         let mut missing = false;
         let answer = || {
             let answer = user_plugins::handle_plugin_request(question, &frame)

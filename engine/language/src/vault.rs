@@ -108,7 +108,7 @@ impl Vault {
     /// Sets `vault_id_match`. If true, ciphertext with a vault ID is decrypted only with that ID's
     /// passwords.
     #[must_use]
-    pub fn only_own(self, match_vault_id: bool) -> Vault {
+    pub fn with_vault_id_match(self, match_vault_id: bool) -> Vault {
         Vault { match_vault_id, ..self }
     }
 

@@ -391,7 +391,7 @@ impl Saved {
 
     /// Returns the saved plan with paths in the original clone rewritten for this clone. `current`
     /// is a new plan from this clone. Strings that also appear in it are left unchanged.
-    pub fn here(&self, current: &Plan) -> Plan {
+    pub fn relocated_to_clone(&self, current: &Plan) -> Plan {
         let mut plan = self.plan.clone();
         let (Some(from), to) = (&self.command.root, checkout::root().display().to_string()) else {
             return plan;

@@ -3,6 +3,8 @@
 //!
 //! Each submodule is re-exported by the module that it is named after.
 
+mod methods;
+
 pub use language::collections::redirects as routing;
 
 pub(crate) mod library {

@@ -96,7 +96,7 @@ impl Loader {
     }
 
     /// Parses as much of a playbook as possible, and returns it with all its errors.
-    pub fn survey(&self, path: &Path) -> (Vec<PlayItem>, Vec<Diagnostic>) {
+    pub fn parse_playbook_lenient(&self, path: &Path) -> (Vec<PlayItem>, Vec<Diagnostic>) {
         self.register_plugins(path);
         let document = match self.files.document(path) {
             Ok(document) => document,
@@ -108,7 +108,7 @@ impl Loader {
     }
 
     /// Parses as much of a task file as possible, and returns it with all its errors.
-    pub fn survey_tasks(&self, path: &Path) -> (Vec<Item>, Vec<Diagnostic>) {
+    pub fn parse_tasks_lenient(&self, path: &Path) -> (Vec<Item>, Vec<Diagnostic>) {
         match self.files.document(path) {
             Ok(Some(document)) if document.as_list().is_some() => {
                 let mut reader = Reader::new(path, &self.files);

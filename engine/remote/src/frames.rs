@@ -91,7 +91,7 @@ pub(super) fn send_content(
                 .read_to_end(&mut data)
                 .and_then(|_| reader.fill_buf());
             let (last, length) = (remaining.map_err(|e| e.to_string())?.is_empty(), data.len());
-            let frame = messages::encode_with_room(
+            let frame = messages::encode_with_capacity(
                 &ToAgent::Blob { hash: hash.clone(), data, last },
                 length,
             );

@@ -36,3 +36,7 @@ pub(crate) mod vars {
 pub(crate) mod graph_compile {
     pub use crate::graph::compile::Expansion as Unfolded;
 }
+
+pub(crate) mod graph_dag {
+    pub use crate::graph::dag::observes_other_hosts as observes;
+}

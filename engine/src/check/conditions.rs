@@ -87,7 +87,7 @@ impl Conditions {
     pub(super) fn non_boolean_findings(&self, templates: &Templates) -> Vec<Finding> {
         let kind = |name: &str| self.kinds.get(name).copied().flatten();
         let found = self.conditions.iter().filter_map(|node| {
-            let non_boolean = templates.no_truth_value(node.as_str()?, &kind)?;
+            let non_boolean = templates.non_boolean_reason(node.as_str()?, &kind)?;
             let summary = format!(
                 "a condition must be true or false, and `{}` is {}",
                 non_boolean.part,

@@ -233,7 +233,7 @@ impl Walk<'_> {
         }
         match role.file("handlers", entry.handlers) {
             Ok(Some(file)) if play_scope.visited.insert(file.clone()) => {
-                let (items, problems) = self.loader.survey_tasks(&file);
+                let (items, problems) = self.loader.parse_tasks_lenient(&file);
                 problems.into_iter().for_each(|problem| self.error(problem));
                 self.check_handlers(
                     &items,

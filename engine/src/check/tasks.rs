@@ -27,7 +27,7 @@ impl Walk<'_> {
         if !play_scope.visited.insert(path.to_path_buf()) {
             return;
         }
-        let (items, problems) = self.loader.survey_tasks(path);
+        let (items, problems) = self.loader.parse_tasks_lenient(path);
         problems.into_iter().for_each(|problem| self.error(problem));
         let mut task_scope = task_scope.clone();
         task_scope.dirs.push(parent_directory(path));

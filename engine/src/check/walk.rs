@@ -216,7 +216,7 @@ impl<'a> Walk<'a> {
             return;
         }
         self.read_adjacent_variables(&parent_directory(path));
-        let (plays, problems) = self.loader.survey(path);
+        let (plays, problems) = self.loader.parse_playbook_lenient(path);
         problems.into_iter().for_each(|problem| self.error(problem));
         for item in plays {
             match item {
@@ -370,7 +370,7 @@ impl<'a> Walk<'a> {
     ) {
         let Some(file) = argument(task, "file").or(task.action.free_form.as_ref()) else { return };
         for path in self.candidate_files(file, "handlers", task_scope, play_scope) {
-            let (items, _) = self.loader.survey_tasks(&path);
+            let (items, _) = self.loader.parse_tasks_lenient(&path);
             let mut task_scope = task_scope.clone();
             task_scope.dirs.push(parent_directory(&path));
             if play_scope.handler_files_read.insert(path) {

@@ -289,7 +289,7 @@ pub(super) fn load_and_validate(
     }
     // If more variables are redacted now than in the saved plan, the texts cannot be compared. The
     // fingerprints still are.
-    let planned = saved.here(&plan);
+    let planned = saved.relocated_to_clone(&plan);
     let became_unreachable = |host: &&str| {
         staleness::is_unreachable(&plan, host) && !staleness::is_unreachable(&planned, host)
     };

@@ -171,7 +171,7 @@ impl TestRun<'_> {
         let run = session.run(true, Arc::new(Observers(Vec::new())))?;
         run.claim_hosts();
         let injected_drift = runtime()?.block_on(async {
-            let injected_drift = run.disturb(&self.hosts).await;
+            let injected_drift = run.inject_drift(&self.hosts).await;
             run.remotes.close().await;
             injected_drift
         });

@@ -50,7 +50,7 @@ impl Module {
             // The previous state is unknown, but the final state is known, so the plan can show it.
             Err(ModuleError::Unknown(why)) => {
                 let guessed =
-                    self.foresight.guess().and_then(|strategy| host.guess(strategy, &attempt).ok());
+                    self.foresight.guess().and_then(|strategy| host.with_assumption(strategy, &attempt).ok());
                 guessed.ok_or(ModuleError::Unknown(why))
             }
             // A read-only module may wait a long time for an unresponsive host, so do not run it twice.
@@ -132,7 +132,7 @@ pub fn read_one_of<A: Arguments>(
     one_of: &[&str],
 ) -> Result<A, protocol::arguments::ArgumentError> {
     let args = read(module, given)?;
-    protocol::arguments::refuse_none_of(module, given, A::declared(), one_of)?;
+    protocol::arguments::require_any_of(module, given, A::declared(), one_of)?;
     Ok(args)
 }
 

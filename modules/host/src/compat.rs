@@ -35,6 +35,8 @@ pub(crate) mod clients_docker_rehearsal {
 pub(crate) mod clients_http {
     pub use crate::clients::http::HttpError as Trouble;
     pub use crate::clients::http::matches_no_proxy as spares;
+    pub use crate::clients::http::may_forward_credentials as same_place;
+    pub use crate::clients::http::tls_handshake as secured;
 }
 
 pub(crate) mod command {
@@ -88,6 +90,8 @@ pub(crate) mod rollback_access {
     pub use crate::rollback::access::record_heartbeat as hear;
     pub use crate::rollback::access::roll_back as put_back;
     pub use crate::rollback::access::settle_earlier_rollbacks as come_in;
+    pub use crate::rollback::access::may_affect_logins as may_decide;
+    pub use crate::rollback::access::expect_heartbeats as expect;
 }
 
 pub(crate) mod state_files_applied_plans {
@@ -101,4 +105,16 @@ pub(crate) mod state_files_run_lock {
 pub(crate) mod test_support {
     pub use crate::test_support::SeededRandom as Chance;
     pub use crate::test_support::TestContent as Stock;
+}
+
+pub(crate) mod system_mount_table {
+    pub use crate::system::mount_table::is_same_file as is_one;
+}
+
+pub(crate) mod processes_background {
+    pub use crate::processes::background::is_valid_job_id as is_name;
+}
+
+pub(crate) mod state_files_leftovers {
+    pub use crate::state_files::leftovers::remove_tracking_directory as leave;
 }

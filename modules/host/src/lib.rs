@@ -53,7 +53,7 @@ use protocol::messages::{PackageFiles, PendingHandler};
 use protocol::outcome::ModuleError;
 use record::{ChangeLog, DeclaredResources};
 pub use rollback::RollbackState;
-pub use rollback::access::may_decide as may_decide_access;
+pub use rollback::access::may_affect_logins as may_decide_access;
 use secret_files::SecretFiles;
 pub use state::journal::own_key;
 pub use state::store::take_notices;
@@ -186,7 +186,8 @@ struct TaskState {
 }
 
 impl Host {
-    /// Creates a host that gets file content from `blobs`. It starts in overlay mode.
+    /// Creates a host that gets file content from `blobs`. It starts in overlay mode: writes are
+    /// simulated in memory, as in a plan, and do not affect the machine.
     pub fn new(blobs: Box<dyn Blobs>) -> Host {
         Host { http: clients::http::ask, ..Host::without_http(blobs) }
     }

@@ -164,7 +164,7 @@ impl Overlay {
 
     /// Merges in the effects of a task that may or may not run, as uncertain. `after` and `changes`
     /// are the overlay and the changes if it runs; `what` names it in messages.
-    pub fn may_become(&mut self, after: Overlay, changes: &[Change], what: &str) {
+    pub fn merge_uncertain(&mut self, after: Overlay, changes: &[Change], what: &str) {
         for creator in after.makers.into_iter().skip(self.makers.len()) {
             self.makers.push(PossibleCreator { what: what.to_owned(), ..creator });
         }

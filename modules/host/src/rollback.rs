@@ -56,7 +56,7 @@ impl Host {
     ///
     /// # Errors
     /// Names the first change that cannot be rolled back.
-    pub fn may_guard(
+    pub fn require_revertible(
         &mut self,
         guard: &RollbackTimer,
         module: &str,
@@ -342,7 +342,7 @@ mod tests {
             )];
             bench
                 .host
-                .may_guard(&RollbackTimer { again, ..guard.clone() }, module, &changes)
+                .require_revertible(&RollbackTimer { again, ..guard.clone() }, module, &changes)
                 .is_ok()
         };
         assert!(!reported("apt", "package", false) && reported("iptables", "rule", false));

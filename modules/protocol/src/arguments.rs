@@ -223,7 +223,7 @@ pub fn refuse_missing(
 /// Rejects a task that specifies none of these arguments. As in Ansible, `null` counts as
 /// specified: a list that turns out to be empty means that there is nothing to do, which is not an
 /// error.
-pub fn refuse_none_of(
+pub fn require_any_of(
     module: &str,
     given: &Map,
     declared: &[Argument],

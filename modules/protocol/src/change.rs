@@ -91,11 +91,11 @@ impl std::str::FromStr for Named {
 impl Named {
     /// Returns true if both wildcard patterns match a resource's kind and name.
     pub fn covers(&self, kind: &str, name: &str) -> bool {
-        matches(&self.kind, kind) && self.is_called(name)
+        matches(&self.kind, kind) && self.matches_name(name)
     }
 
     /// Returns true if the name pattern matches `name`, whatever the kind.
-    pub fn is_called(&self, name: &str) -> bool {
+    pub fn matches_name(&self, name: &str) -> bool {
         matches(&self.name, name)
     }
 

@@ -6,6 +6,7 @@
 mod methods;
 
 pub(crate) mod messages {
+    pub use crate::messages::encode_with_capacity as encode_with_room;
     pub use crate::messages::LOCK_HEARTBEAT_INTERVAL as BEAT;
     pub use crate::messages::MAX_BATCHED_BLOB_BYTES as SMALL;
     pub use crate::messages::MAX_CONTENT_CHUNK_BYTES as PIECE;
@@ -24,10 +25,12 @@ pub(crate) mod arguments {
     pub use crate::arguments::ArgumentParser as Reading;
     pub use crate::arguments::check_choices as refuse_other_words;
     pub use crate::arguments::is_single_typo as is_slip;
+    pub use crate::arguments::require_any_of as refuse_none_of;
 }
 
 pub(crate) mod messages_frames {
     pub use crate::messages::frames::MAX_CONTENT_CHUNK_BYTES as PIECE;
+    pub use crate::messages::frames::encode_with_capacity as encode_with_room;
 }
 
 pub(crate) mod value {

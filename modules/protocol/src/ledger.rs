@@ -377,7 +377,7 @@ impl Ledger {
 
     /// Returns the other project or host names under which the ledger has some of this run's tasks,
     /// with counts of the overlap.
-    pub fn known_as(&self, run: &Run, seen: &[Seen]) -> Vec<Known> {
+    pub fn other_names(&self, run: &Run, seen: &[Seen]) -> Vec<Known> {
         let Some(first_host) = run.hosts.first() else { return Vec::new() };
         let declared: Vec<&Seen> = seen
             .iter()
@@ -430,7 +430,7 @@ impl Ledger {
 
     /// Returns true if a task may belong to another project of the same name, because a different
     /// clone declared it last.
-    pub fn is_doubtful(&self, run: &Run, task: &Task) -> bool {
+    pub fn may_belong_to_other_project(&self, run: &Run, task: &Task) -> bool {
         let Some(run_clone) = &run.clone else { return false };
         match &task.clone {
             Some(clone) => !clone.is_empty() && clone != run_clone,

@@ -93,7 +93,7 @@ impl Listing {
 
     /// Returns the entries in the last `left` bytes of the listing, to resume at a position from
     /// [`Entries::left`].
-    pub fn last(&self, left: usize) -> Entries<'_> {
+    pub fn entries_in_tail(&self, left: usize) -> Entries<'_> {
         Entries { left: self.0.get(self.0.len().saturating_sub(left)..).unwrap_or_default() }
     }
 }
@@ -219,7 +219,7 @@ mod tests {
         assert_eq!(listing.entries().collect::<Result<Vec<_>, _>>().unwrap(), all);
         let mut entries = listing.entries();
         entries.next();
-        assert_eq!(listing.last(entries.left()).next().unwrap().unwrap(), all[1]);
+        assert_eq!(listing.entries_in_tail(entries.left()).next().unwrap().unwrap(), all[1]);
     }
 
     #[test]

@@ -144,7 +144,7 @@ impl Contents {
             }
             _ => None,
         };
-        let mut entries = listing.last(*bytes_left);
+        let mut entries = listing.entries_in_tail(*bytes_left);
         if entries.next().and_then(small_file).is_none_or(|(first, _)| first != hash) {
             return Ok(());
         }

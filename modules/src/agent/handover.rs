@@ -48,7 +48,7 @@ impl Handover {
         progress.log.steps.reopen()?;
         if let Some(claim) = &progress.log.steps.claim {
             run_lock::show(&claim.run);
-            rollback::access::expect();
+            rollback::access::expect_heartbeats();
         }
         host.restore(memory)?;
         Ok((progress, is_held))

@@ -28,16 +28,16 @@ pub(super) struct Progress {
     waiting: VecDeque<ToAgent>,
 }
 
-/// Returns true if a request must not be started: it was sent ahead, and then another step failed
-/// or the run was stopped.
-fn is_refused(request: &Request, failed: Option<QueuePosition>, held: &AtomicBool) -> bool {
+/// Returns true if a request must not be started: the controller sent it before earlier steps had
+/// finished, and then another step failed or the run was stopped.
+fn is_refused(request: &Request, failed: Option<QueuePosition>, run_stopped: &AtomicBool) -> bool {
     let missed_failure = |position: QueuePosition| {
         failed.is_some_and(|failed| {
             position.failures <= failed.failures && position.number != failed.number
         })
     };
     request.turn.is_some_and(|position| {
-        position.ahead && (missed_failure(position) || held.load(Ordering::Relaxed))
+        position.ahead && (missed_failure(position) || run_stopped.load(Ordering::Relaxed))
     })
 }
 
@@ -57,7 +57,7 @@ pub(super) fn run_all(
     (user, progress): (&str, Progress),
     jobs: &Receiver<ToAgent>,
     events: &Sender<Event>,
-    held: &AtomicBool,
+    run_stopped: &AtomicBool,
 ) {
     let Progress { mut log, mut failed, mut waiting } = progress;
     let children = host.children();
@@ -84,7 +84,7 @@ pub(super) fn run_all(
         }
         let needs_full = match &job {
             ToAgent::Run(request) => {
-                !is_refused(request, failed, held) && !core_modules::can_handle(request)
+                !is_refused(request, failed, run_stopped) && !core_modules::can_handle(request)
             }
             ToAgent::MayRun { request, .. } => !core_modules::can_handle(request),
             _ => false,
@@ -100,7 +100,7 @@ pub(super) fn run_all(
                 let handover = Handover::new(
                     host,
                     Progress { log, failed, waiting },
-                    held.load(Ordering::Relaxed),
+                    run_stopped.load(Ordering::Relaxed),
                 );
                 let _ = events.send(Event::HandOver(program, Box::new(handover)));
                 return;
@@ -109,7 +109,7 @@ pub(super) fn run_all(
             None => {}
         }
         let event = match job {
-            ToAgent::Run(request) if is_refused(&request, failed, held) => {
+            ToAgent::Run(request) if is_refused(&request, failed, run_stopped) => {
                 tracing::debug!(
                     request = request.id,
                     "refused a speculative request: an earlier one failed or the run is stopping"
@@ -240,7 +240,7 @@ pub(super) fn run_all(
             }
             ToAgent::Lock(claim) => {
                 let lock_answer = try_lock_host(&claim);
-                rollback::access::expect();
+                rollback::access::expect_heartbeats();
                 log.steps.claim = Some(claim);
                 Event::send(FromAgent::Locked(lock_answer))
             }

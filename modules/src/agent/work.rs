@@ -132,7 +132,7 @@ fn run_or_resume(
         return execute_and_record(find, host, request, limit, log).0;
     };
     if step.resumes
-        && let Some(why) = log.steps.damage(&step)
+        && let Some(why) = log.steps.corruption_reason(&step)
     {
         let failure =
             Failure::new(format!("cannot determine the progress of the run to resume: {why}"));
@@ -160,13 +160,13 @@ fn run_or_resume(
         find(&request.module).is_some_and(|module| module.foresight == Foresight::Reads);
     // A change that was started before the interruption may be complete by now, but must still be
     // reported as a change.
-    let had_begun = step.resumes && earlier.is_none() && log.steps.had_begun(&step);
+    let had_begun = step.resumes && earlier.is_none() && log.steps.was_interrupted_mid_change(&step);
     let earlier = if had_begun {
         Some(Earlier { finished: false, changed: true, stands: false })
     } else {
         earlier
     };
-    log.beginning = if live && !is_read_only { log.steps.beginning(&step) } else { None };
+    log.beginning = if live && !is_read_only { log.steps.prepare_start_entry(&step) } else { None };
     let (mut response, traces) = execute_and_record(find, host, request, limit, log);
     let is_first_completion = !earlier.is_some_and(|earlier| earlier.finished) && !is_read_only;
     // A step that failed because the agent is exiting is not finished.
@@ -250,7 +250,7 @@ fn execute_and_record(
     let (response, traces) = execute_request(find, host, planned, limit, log);
     plan.into_iter().for_each(|plan| host.restore_plan(plan));
     let changes = response.changes.clone();
-    if let Err(error) = host.may_guard(&guard, &module, &changes) {
+    if let Err(error) = host.require_revertible(&guard, &module, &changes) {
         return error_response(changes, error);
     }
     if !live {
@@ -358,7 +358,7 @@ fn execute_request(
     response.changes = host.finish();
     if host.is_refused_probe() {
         // Nothing has changed, and the request will be sent again in its turn.
-        drop((host.take_access(), host.take_warnings(), host.take_declared(), host.take_tracked()));
+        drop((host.finish_lockout_tracking(), host.take_warnings(), host.take_declared(), host.take_tracked()));
         return (
             Response { id, status: Status::Refused, ..Response::default() },
             StepTraces::default(),
@@ -383,7 +383,7 @@ fn execute_request(
     if is_drift_check && !live {
         ledger_file::retain_touched(&mut response.changes);
     }
-    response.access = host.take_access();
+    response.access = host.finish_lockout_tracking();
     response.warnings = host.take_warnings();
     let traces = (host.take_declared(), None);
     let is_read_only = find(&module).is_some_and(|module| module.foresight == Foresight::Reads);
@@ -559,7 +559,7 @@ pub(super) fn plan_conditional_task(
     drop((host.take_warnings(), host.take_declared()));
     let after = std::mem::replace(host.overlay(), before);
     match result {
-        Ok(_) => host.overlay().may_become(after, &changes, description),
+        Ok(_) => host.overlay().merge_uncertain(after, &changes, description),
         Err(_) => host.overlay().add_possible_creator(description, PossibleEffects::Anything),
     }
 }

@@ -349,12 +349,12 @@ mod tests {
             ("'open", "\"'open\""),
         ];
         for (text, expected) in table {
-            let node = value(text, &Place::nowhere("t"));
+            let node = value(text, &Place::synthetic("t"));
             let shown = node
                 .as_str()
                 .map_or_else(|| node.raw().to_string(), protocol::value::python_quoted);
             assert_eq!(shown, expected, "{text}");
         }
-        assert!(value(&"[".repeat(100_000), &Place::nowhere("t")).as_str().is_some());
+        assert!(value(&"[".repeat(100_000), &Place::synthetic("t")).as_str().is_some());
     }
 }

@@ -52,7 +52,7 @@ fn load_script_output(
     builder: &mut InventoryBuilder,
 ) -> Result<()> {
     let output = run_script(&["--list"])?;
-    let place = Place::nowhere(&path.display().to_string());
+    let place = Place::synthetic(&path.display().to_string());
     let Some(groups) = output.as_map() else {
         return Err(Box::new(
             Diagnostic::input("an inventory script must print a JSON dictionary").at(&place),
@@ -177,7 +177,7 @@ fn run(path: &Path, command: &mut Command) -> Result<Value> {
     let args: Vec<_> = command.get_args().map(|word| word.to_string_lossy().into_owned()).collect();
     let command_line = format!("{} {}", path.display(), args.join(" "));
     let script_error = |summary: String| {
-        Diagnostic::input(summary).at(&Place::nowhere(&path.display().to_string()))
+        Diagnostic::input(summary).at(&Place::synthetic(&path.display().to_string()))
     };
     let output =
         language::files::output::of(command.stdin(Stdio::null()), &command_line).map_err(|e| {

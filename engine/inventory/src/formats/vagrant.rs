@@ -46,7 +46,7 @@ pub(crate) fn read(vagrantfile: &Path, builder: &mut InventoryBuilder) -> Result
         return super::stand_ins::read(vagrantfile, builder);
     }
     let folder = vars_dir_of(vagrantfile);
-    let place = Place::nowhere(&vagrantfile.display().to_string());
+    let place = Place::synthetic(&vagrantfile.display().to_string());
     let run_ssh_config =
         || vagrant(&folder, &["ssh-config"]).map_err(|error| Box::new(error.at(&place)));
     let (started_at, mut output) = (Instant::now(), run_ssh_config()?);

@@ -120,7 +120,7 @@ pub fn mark_content_unknown(path: &Path, dependency: &str) {
 
 /// Records that a task called `name`, with the arguments `arguments`, would run and may create any
 /// local file.
-pub fn may_make(name: &str, arguments: &str) {
+pub fn record_possible_writer(name: &str, arguments: &str) {
     write_planned()
         .creators
         .push(PossibleCreator { name: name.to_owned(), arguments_text: arguments.to_owned() });
@@ -322,7 +322,7 @@ mod tests {
         mark_removed(&at("old"));
         assert!(content(&at("old")).is_err());
         assert_eq!(super::at(&at("old"), true), Found::Missing);
-        may_make("the task `Generate`", "generate --to other");
+        record_possible_writer("the task `Generate`", "generate --to other");
         assert!(
             is_open(super::at(&at("other"), true), "Generate")
                 && super::at(&at("old"), true) == Found::Missing

@@ -28,7 +28,7 @@ pub fn distrust_reason(path: &Path) -> Option<String> {
 }
 
 /// Returns true if a directory is world-writable.
-pub fn is_open_to_all(folder: &Path) -> bool {
+pub fn is_world_writable(folder: &Path) -> bool {
     let folder = if folder.as_os_str().is_empty() { Path::new(".") } else { folder };
     std::fs::metadata(folder).is_ok_and(|folder| folder.mode() & 0o002 != 0)
 }
@@ -43,7 +43,7 @@ pub fn found(path: &Path) -> Result<(), Vec<Diagnostic>> {
     let folder = path.parent().unwrap_or(Path::new("."));
     let owners = [std::fs::symlink_metadata(path), std::fs::metadata(path)];
     let has_trusted_owner = owners.iter().flatten().all(|file| is_trusted(file.uid()));
-    if !is_open_to_all(folder) || has_trusted_owner && !has_sticky_bit(folder) {
+    if !is_world_writable(folder) || has_trusted_owner && !has_sticky_bit(folder) {
         return Ok(());
     }
     let display_path = path.display();

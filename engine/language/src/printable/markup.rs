@@ -23,14 +23,18 @@ fn escape_entities(text: &str) -> String {
 pub mod markdown {
     use super::*;
 
+    #[doc(hidden)]
+    pub use crate::compat::printable_markup_markdown::*;
+
     /// Escapes a string for one line of Markdown. If a forge would autolink part of it (mentions,
     /// issues, URLs, commits), the whole string becomes inline code.
-    pub fn words(text: &str) -> String {
+    pub fn escape_inline(text: &str) -> String {
         let text = line(text);
         if may_autolink(&text) { inline_code(&text) } else { escape_markup(&text) }
     }
 
-    /// Escapes a string as `words` does, for use inside HTML, where inline code needs `<code>`.
+    /// Escapes a string as `escape_inline` does, for use inside HTML, where inline code needs
+    /// `<code>`.
     pub fn within_html(text: &str) -> String {
         let text = line(text);
         if may_autolink(&text) {

@@ -126,7 +126,7 @@ fn templates_print_as_under_ansible() {
         let bindings =
             names.as_map().unwrap().iter().map(|(k, v)| (k.to_string(), Binding::Value(v.clone())));
         let scope: Arc<dyn Scope> = Arc::new(Names(bindings.collect()));
-        let got = Templates::new().text(template, &Place::nowhere("case"), &scope);
+        let got = Templates::new().text(template, &Place::synthetic("case"), &scope);
         match (&got, kind.as_str()) {
             (Ok(v), "ok") if v.to_string() == *wanted => {}
             (Err(_), "err") => {}
@@ -547,7 +547,7 @@ fn user_plugins_preserve_secret_and_unknown_values() {
 
 #[test]
 fn unknown_values_leave_gaps_in_strings() {
-    let sketch = |text: &str| Templates::new().sketch(&written(text), &unknowns());
+    let sketch = |text: &str| Templates::new().render_partial(&written(text), &unknowns());
     for (text, wanted) in [
         ("port={{ u }}\nhost={{ k }}\n", Some("port=(known after apply)\nhost=known\n")),
         ("{{ r.stdout | upper }} {{ k }}", Some("(known after apply) known")),
@@ -632,14 +632,14 @@ fn unknown_values_leave_gaps_in_strings() {
         ("{{ u }} {% set x %}{{ s }}{% endset %}{{ x }}", "(known after apply) (sensitive)"),
     ] {
         assert_eq!(
-            Templates::new().sketch(&written(text), &scope).as_deref(),
+            Templates::new().render_partial(&written(text), &scope).as_deref(),
             Some(wanted),
             "a secret is not shown: {text}"
         );
     }
     let taken_along = written("{{ u }} {% macro m() %}{{ s }}{% endmacro %}{{ m() }}");
     assert_eq!(
-        Templates::new().sketch(&taken_along, &scope),
+        Templates::new().render_partial(&taken_along, &scope),
         None,
         "nor one that a macro takes along"
     );

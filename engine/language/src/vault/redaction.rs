@@ -48,7 +48,7 @@ impl Redaction {
 
     /// Returns this redaction plus the secrets in `additional` that have at least `MIN_LINE_BYTES`
     /// bytes; `None` if that adds nothing.
-    pub fn with_long(&self, additional: &Redaction) -> Option<Redaction> {
+    pub fn with_long_secrets(&self, additional: &Redaction) -> Option<Redaction> {
         self.with_texts(additional, MIN_LINE_BYTES)
     }
 

@@ -1,5 +1,7 @@
 //! Methods under the names that released versions had. Do not use them here.
 
+use crate::Plan;
+use crate::saved::Saved;
 use crate::record::Recorder;
 use crate::{PlannedChange, PlannedField, Row};
 use language::diagnostic::Diagnostic;
@@ -35,5 +37,13 @@ impl Recorder {
     /// Alias for `conflict_warnings`.
     pub fn contests(&self) -> Vec<Diagnostic> {
         self.conflict_warnings()
+    }
+}
+
+#[doc(hidden)]
+impl Saved {
+    /// Alias for `relocated_to_clone`.
+    pub fn here(&self, current: &Plan) -> Plan {
+        self.relocated_to_clone(current)
     }
 }

@@ -13,7 +13,7 @@ use fit::Section;
 use plan::{Plan, PlannedChange, PlannedTask, Row};
 use protocol::change::Action;
 use std::fmt::Write;
-use terminal::legible::markdown::{code, fenced, within_html, words};
+use terminal::legible::markdown::{code, fenced, within_html, escape_inline};
 
 /// The first line of every rendered plan, used to find and replace an earlier comment.
 pub const MARKER: &str = "<!-- engine plan -->";
@@ -34,13 +34,13 @@ pub fn render_overview(overview: &Overview<'_>, max_bytes: usize) -> String {
     head::write(&mut out, overview, &outline, max_bytes);
 
     let mut notes = Vec::new();
-    let placeholders = [HOSTNAME_PLACEHOLDER.to_owned(), words(HOSTNAME_PLACEHOLDER)];
+    let placeholders = [HOSTNAME_PLACEHOLDER.to_owned(), escape_inline(HOSTNAME_PLACEHOLDER)];
     let has_placeholder =
         |text: &str| placeholders.iter().any(|placeholder| text.contains(placeholder.as_str()));
     if has_placeholder(&out) || sections.iter().any(|section| has_placeholder(&section.body)) {
         notes.push(format!("\n{} stands for the name of each host\n", code(HOSTNAME_PLACEHOLDER)));
     }
-    notes.extend(outline.footnotes().map(|note| format!("\n{}\n", words(&note))));
+    notes.extend(outline.footnotes().map(|note| format!("\n{}\n", escape_inline(&note))));
     let block_budget = max_bytes / 10;
     let blocks = [
         fit::items(&notes, block_budget),
@@ -76,7 +76,7 @@ fn render_part((part, part_sections): &RenderedPart<'_>) -> Vec<Section> {
         let list = if names == all_names {
             String::new()
         } else {
-            format!("Hosts: {}\n", words(&all_names))
+            format!("Hosts: {}\n", escape_inline(&all_names))
         };
         let count =
             if hosts.len() > 1 { format!(" ({} hosts)", hosts.len()) } else { String::new() };
@@ -92,9 +92,9 @@ fn render_unchanged(hosts: &[&str], max_bytes: usize) -> String {
     if hosts.is_empty() {
         String::new()
     } else if names == all_names || all_names.len() > max_bytes {
-        format!("\nNo changes: {}\n", words(&names))
+        format!("\nNo changes: {}\n", escape_inline(&names))
     } else {
-        let (count, all_names) = (hosts.len(), words(&all_names));
+        let (count, all_names) = (hosts.len(), escape_inline(&all_names));
         format!(
             "\n<details><summary>No changes: {count} hosts</summary>\n\n{all_names}\n\n</details>\n"
         )
@@ -107,7 +107,7 @@ fn render_group(at: usize, group: Group<'_>, summaries: &[&TaskSummary<'_>]) -> 
     let mut heading = match group {
         Group::Play if at == 0 => String::new(),
         Group::Play => "**outside roles**".to_owned(),
-        Group::Role(role) => format!("**role {}**", words(role)),
+        Group::Role(role) => format!("**role {}**", escape_inline(role)),
         Group::Undeclared => "**No longer declared:**".to_owned(),
         Group::KnownAfterApply("", _) => "**Known after apply:**".to_owned(),
         Group::KnownAfterApply(unknown_reason, None) => {
@@ -143,7 +143,7 @@ fn format_message(message: &str) -> String {
     let pieces: Vec<&str> = message.split('`').collect();
     // An unpaired backtick is text, and so are two that would join or empty the code spans.
     if pieces.len().is_multiple_of(2) || message.contains("``") {
-        return words(message);
+        return escape_inline(message);
     }
     let mut out = String::new();
     for (at, piece) in pieces.into_iter().enumerate() {
@@ -152,10 +152,10 @@ fn format_message(message: &str) -> String {
             continue;
         }
         let rest = piece.strip_prefix(' ').filter(|_| at > 0);
-        let escaped = words(rest.unwrap_or(piece));
+        let escaped = escape_inline(rest.unwrap_or(piece));
         // Text that GitHub or GitLab would autolink has become inline code itself.
         if escaped.contains('`') {
-            return words(message);
+            return escape_inline(message);
         }
         out.extend(rest.map(|_| ' '));
         out.push_str(&escaped);
@@ -165,7 +165,7 @@ fn format_message(message: &str) -> String {
 
 /// Formats a task's name and `file:line` as Markdown.
 fn format_task_label(task: TaskLabel<'_>) -> String {
-    format!("{} ({})", words(task.name), code(task.place))
+    format!("{} ({})", escape_inline(task.name), code(task.place))
 }
 
 /// Renders a task's failure and changes on one host as Markdown list items, one piece per resource.
@@ -179,7 +179,7 @@ fn render_task(
     let reason = row.reason.as_deref().unwrap_or_default();
     if row.failed || row.is_tolerated_failure() && !reason.is_empty() {
         let status_label = if row.failed { "failed" } else { "failed, and the playbook continues" };
-        let _ = write!(out, "- **{status_label}** {}\n{}", words(&task.module), fenced("", reason));
+        let _ = write!(out, "- **{status_label}** {}\n{}", escape_inline(&task.module), fenced("", reason));
     }
     if row.failed {
         return vec![out];
@@ -194,7 +194,7 @@ fn render_task(
         let subject = outline::split_reason(reason).0;
         let subject =
             if subject.is_empty() { String::new() } else { format!(" {}", code(subject)) };
-        let _ = writeln!(out, "- {}{subject}{suffix}", words(&task.module));
+        let _ = writeln!(out, "- {}{subject}{suffix}", escape_inline(&task.module));
     }
     for entry in outline::display_entries(&row.changes, false) {
         match entry {
@@ -214,7 +214,7 @@ fn render_task(
                     names.join(", ")
                 );
             }
-            Entry::More(rest) => drop(writeln!(out, "- {}", words(&rest))),
+            Entry::More(rest) => drop(writeln!(out, "- {}", escape_inline(&rest))),
         }
         suffix.clear();
         // Only the first line of an unknown result names its task, so it stays in one piece.
@@ -260,8 +260,8 @@ fn write_resource(
         let value = before.map(|before| format!("{} → ", code(&before))).unwrap_or_default()
             + &code(&after);
         match is_long {
-            true => drop(writeln!(long, "  - {} {value}", words(&field.name))),
-            false => short.push(format!("{} {value}", words(&field.name))),
+            true => drop(writeln!(long, "  - {} {value}", escape_inline(&field.name))),
+            false => short.push(format!("{} {value}", escape_inline(&field.name))),
         }
     }
     let script = outline::multiline_script(change).map(|script| fenced("", script));
@@ -274,12 +274,12 @@ fn write_resource(
     let short = if short.is_empty() { String::new() } else { format!(": {}", short.join(", ")) };
     let caveat = change.uncertainty_note().map(|caveat| format!(" ({caveat})")).unwrap_or_default();
     let note =
-        outline.footnote_mark(change).map(|note| format!(" {}", words(&note))).unwrap_or_default();
+        outline.footnote_mark(change).map(|note| format!(" {}", escape_inline(&note))).unwrap_or_default();
     let _ = write!(
         out,
         "- {}{}{name}{caveat}{note}{short}{suffix}\n{script}{diffs}{long}",
         action_verb(change.action, row),
-        words(&change.kind)
+        escape_inline(&change.kind)
     );
 }
 

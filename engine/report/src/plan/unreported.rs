@@ -4,7 +4,7 @@ use super::text::names;
 use plan::unreported::Unreported;
 use std::fmt::Write;
 use terminal::legible;
-use terminal::legible::markdown::{code, words};
+use terminal::legible::markdown::{code, escape_inline};
 use terminal::paint::Paint;
 
 const HEADING: &str = "Also runs, without reporting a change (`changed_when`)";
@@ -53,7 +53,7 @@ pub fn markdown(entries: &[Unreported], host_count: usize, max_bytes: usize) -> 
     for (listed, entry) in entries.iter().enumerate() {
         let (sign, action, task) = describe_entry(entry, host_count);
         let line =
-            format!("- {}: {}\n", code(&format!("{sign} {}", action.trim_end())), words(&task));
+            format!("- {}: {}\n", code(&format!("{sign} {}", action.trim_end())), escape_inline(&task));
         if list.len() + line.len() > max_bytes {
             let _ = writeln!(list, "- … and {} more", entries.len() - listed);
             break;

@@ -105,7 +105,7 @@ fn with_placeholders_for(
             continue;
         }
         let text =
-            ctx.run.templates.sketch(subject::unrendered_argument(ctx, name)?, &scope.shared())?;
+            ctx.run.templates.render_partial(subject::unrendered_argument(ctx, name)?, &scope.shared())?;
         secret |= value.has_secret() || text.contains(REDACTED);
         *value = text.into();
     }
@@ -284,7 +284,7 @@ pub(crate) async fn mark_changes_unknown(
     if !ctx.start().await {
         return;
     }
-    let path = modules::registry::place_named(&ctx.task.action.module, args)
+    let path = modules::registry::written_path(&ctx.task.action.module, args)
         .or_else(|| known_directory(ctx, scope, args));
     let removes_unknown_path = path.is_none()
         && args.get("state").and_then(Value::as_str) == Some("absent")

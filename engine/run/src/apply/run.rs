@@ -302,6 +302,6 @@ pub(crate) fn play_variables(play_use: &PlayUse) -> Vars {
 
 impl GuardedRun for Run {
     fn drop_stale_host(&self, host: &str) {
-        self.progress.leave(host, HostExit::Stale);
+        self.progress.remove_from_play(host, HostExit::Stale);
     }
 }

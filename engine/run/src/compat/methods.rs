@@ -1,5 +1,6 @@
 //! Methods kept under their 0.1.0 names for external users.
 
+use crate::apply::{Disturbed, UnfinishedHost};
 use crate::apply::{HostExit, Progress, Run};
 use crate::graph::dependencies::Dependencies;
 use crate::graph::{Section, Step};
@@ -155,6 +156,11 @@ impl Run {
     pub async fn write_down(&self, well: bool) {
         self.record_run_end(well).await;
     }
+
+    /// Alias for `inject_drift`.
+    pub async fn disturb(&self, hosts: &[String]) -> Vec<Disturbed> {
+        self.inject_drift(hosts).await
+    }
 }
 
 #[doc(hidden)]
@@ -182,6 +188,16 @@ impl Progress {
     /// Alias for `mark_task_unreached`.
     pub fn leave_undone(&self, host: &str, name: impl FnOnce() -> String) {
         self.mark_task_unreached(host, name);
+    }
+
+    /// Alias for `unfinished_hosts`.
+    pub fn undone(&self) -> Vec<UnfinishedHost> {
+        self.unfinished_hosts()
+    }
+
+    /// Alias for `remove_from_play`.
+    pub fn leave(&self, host: &str, exit: HostExit) {
+        self.remove_from_play(host, exit)
     }
 }
 

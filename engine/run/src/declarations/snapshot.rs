@@ -90,15 +90,15 @@ pub(crate) struct Observation {
 }
 
 impl Observation {
-    /// Returns the return values, in which those that were not recorded are unknown.
+    /// Returns the module's return values. Values that the snapshot omits become unknown.
     pub(crate) fn returns(&self) -> Map {
-        restore(&self.returns, &self.query, "").as_map().cloned().unwrap_or_default()
+        recorded_json_to_value(&self.returns, &self.query, "").as_map().cloned().unwrap_or_default()
     }
 }
 
 /// Converts recorded JSON to a value. Omitted entries become unknown values, which `query` and
 /// their `path` identify.
-fn restore(json: &Json, query: &str, path: &str) -> Value {
+fn recorded_json_to_value(json: &Json, query: &str, path: &str) -> Value {
     match json {
         Json::String(text) if text == OMITTED => {
             let path = path.trim_start_matches(".ansible_facts").trim_start_matches('.');
@@ -111,10 +111,10 @@ fn restore(json: &Json, query: &str, path: &str) -> Value {
             items
                 .iter()
                 .enumerate()
-                .map(|(index, item)| restore(item, query, &format!("{path}.{index}"))),
+                .map(|(index, item)| recorded_json_to_value(item, query, &format!("{path}.{index}"))),
         ),
         Json::Object(entries) => Value::map(
-            entries.iter().map(|(key, item)| (key, restore(item, query, &format!("{path}.{key}")))),
+            entries.iter().map(|(key, item)| (key, recorded_json_to_value(item, query, &format!("{path}.{key}")))),
         ),
         scalar => Value::from_json(scalar),
     }

@@ -60,7 +60,7 @@ impl Reference {
             format!("lookup('vars', '{}')", self.name)
         };
         let text = format!("{{{{ {variable}{subscripts} }}}}");
-        Node::new(Place::nowhere("explain"), Data::Str(text.into()))
+        Node::new(Place::synthetic("explain"), Data::Str(text.into()))
     }
 
     /// Returns the part of a definition that the path selects, or `None` if it has no such part.

@@ -11,6 +11,9 @@ use protocol::hash_map::IndexMap;
 use std::collections::BTreeSet;
 use std::sync::Arc;
 
+#[doc(hidden)]
+pub use crate::compat::graph_dag::*;
+
 /// A play's graph. The target of an edge waits for its source.
 pub type Dag = StableDiGraph<Vertex, Edge>;
 
@@ -289,7 +292,7 @@ impl GraphBuilder<'_> {
 }
 
 /// Returns true if a step can observe other hosts, because of its module or its arguments.
-pub fn observes(step: &Step, order: &Order<'_>) -> bool {
+pub fn observes_other_hosts(step: &Step, order: &Order<'_>) -> bool {
     reaches_other_hosts(step) || (order.needs)(step).others
 }
 

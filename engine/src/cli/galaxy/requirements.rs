@@ -249,7 +249,7 @@ pub(crate) fn read_files(
     files: &[PathBuf],
 ) -> Result<(Vec<Requirement>, PathBuf), Vec<Diagnostic>> {
     let found =
-        if files.is_empty() { requirements::usual_files(Path::new("")) } else { files.to_vec() };
+        if files.is_empty() { requirements::default_files(Path::new("")) } else { files.to_vec() };
     let Some(first) = found.first() else {
         let error = Diagnostic::new(
             ErrorKind::Usage,
@@ -272,7 +272,7 @@ impl Install {
     pub(crate) fn run(&self) -> CommandResult {
         let has_python_code = imports_ansible(Path::new("."));
         let has_no_requirements_file =
-            self.files.is_empty() && requirements::usual_files(Path::new("")).is_empty();
+            self.files.is_empty() && requirements::default_files(Path::new("")).is_empty();
         let (required, path) = if has_no_requirements_file && has_python_code {
             (Vec::new(), PathBuf::from("requirements.lock"))
         } else {

@@ -4,7 +4,7 @@
 use host::formats::ini;
 use language::diagnostic::Diagnostic;
 use language::files::inputs;
-use language::files::trust::is_open_to_all;
+use language::files::trust::is_world_writable;
 use language::locks::lock;
 use language::source::Source;
 use std::collections::{BTreeSet, HashMap};
@@ -50,7 +50,7 @@ fn named_by_environment(home: Option<&Path>) -> Option<PathBuf> {
 /// have planted the file, and its settings can run programs.
 fn in_current_directory() -> Option<PathBuf> {
     let path = Some(PathBuf::from(FILE_NAME)).filter(|path| path.is_file())?;
-    if is_open_to_all(Path::new(".")) {
+    if is_world_writable(Path::new(".")) {
         let warning = Diagnostic::input(
             "`ansible.cfg` is ignored because the current directory is world-writable",
         );

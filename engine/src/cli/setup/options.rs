@@ -90,7 +90,7 @@ impl VaultOptions {
         }
         let requires_id_match =
             config.flag("ANSIBLE_VAULT_ID_MATCH", "defaults", "vault_id_match").unwrap_or(false);
-        Ok(Arc::new(Vault::new(secrets).only_own(requires_id_match)))
+        Ok(Arc::new(Vault::new(secrets).with_vault_id_match(requires_id_match)))
     }
 }
 

@@ -146,7 +146,7 @@ impl Api {
     /// Sends a GET for this path to the API server and returns the JSON response. Fails on an error
     /// status.
     pub(crate) fn get_json(&self, path: &str, host: &mut Host) -> Result<Json, ModuleError> {
-        let answer = host.question(&self.request("GET", path))?;
+        let answer = host.send_read_only(&self.request("GET", path))?;
         require(answer, &format!("the API server does not serve {path}"))
     }
 
@@ -158,7 +158,7 @@ impl Api {
         host: &mut Host,
     ) -> Result<Option<Kind>, ModuleError> {
         if !self.kinds.contains_key(api_version) {
-            let answer = host.question(&self.request("GET", &api_version_path(api_version)))?;
+            let answer = host.send_read_only(&self.request("GET", &api_version_path(api_version)))?;
             let list = match answer.status {
                 Some(404) => Json::Null,
                 _ => require(answer, &format!("cannot list the resource kinds of {api_version}"))?,
@@ -202,7 +202,7 @@ impl Api {
         kind: &str,
         host: &mut Host,
     ) -> Result<bool, ModuleError> {
-        let answer = host.question(&self.request("GET", &api_version_path(api_version)))?;
+        let answer = host.send_read_only(&self.request("GET", &api_version_path(api_version)))?;
         let list: Json = serde_json::from_slice(&answer.body).unwrap_or_default();
         Ok(answer.status == Some(200)
             && list["resources"]
@@ -218,7 +218,7 @@ impl Api {
         object: &Object,
         host: &mut Host,
     ) -> Result<Option<Json>, ModuleError> {
-        let answer = host.question(&self.request("GET", &path(object)))?;
+        let answer = host.send_read_only(&self.request("GET", &path(object)))?;
         if answer.status == Some(404) {
             return Ok(None);
         }
@@ -241,7 +241,7 @@ impl Api {
                 query.push(format!("{name}={}", escaped(&selectors.join(","))));
             }
         }
-        let answer = host.question(&self.request(
+        let answer = host.send_read_only(&self.request(
             "GET",
             &format!("{}?{}", collection_path(kind, namespace), query.join("&")),
         ))?;
@@ -264,7 +264,7 @@ impl Api {
         body: &Json,
         host: &mut Host,
     ) -> Result<Json, ModuleError> {
-        let answer = host.question(&self.write_request(object, write, body, true))?;
+        let answer = host.send_read_only(&self.write_request(object, write, body, true))?;
         report_warnings(&answer, host);
         let status = answer.status;
         self.parse_write_response(object, body, answer).map_err(|failure| match status {

@@ -207,7 +207,7 @@ fn response_failure(response: &Response, context: &str, key: &str) -> Failure {
 /// Returns the key's entry, or with `recurse` all entries with that prefix; none if it does not
 /// exist.
 fn read(args: &Args, host: &mut Host) -> Result<Vec<Json>, ModuleError> {
-    let response = host.question(&build_request(args, "GET", &[]))?;
+    let response = host.send_read_only(&build_request(args, "GET", &[]))?;
     match response.status {
         Some(404) => Ok(Vec::new()),
         Some(200) if response.body.is_empty() => Ok(Vec::new()),

@@ -143,7 +143,7 @@ fn parse_response(response: &Response, context: &str) -> Result<Json, Failure> {
 /// plans do it too.
 fn login(args: &Args, host: &mut Host) -> Result<Option<String>, ModuleError> {
     let (Some(user), Some(password)) = (&args.user, &args.password) else { return Ok(None) };
-    let response = host.question(&build_post_request(
+    let response = host.send_read_only(&build_post_request(
         args,
         None,
         "auth/authenticate",
@@ -155,7 +155,7 @@ fn login(args: &Args, host: &mut Host) -> Result<Option<String>, ModuleError> {
 }
 
 fn read(args: &Args, token: Option<&str>, host: &mut Host) -> Result<Option<String>, ModuleError> {
-    let response = host.question(&build_post_request(
+    let response = host.send_read_only(&build_post_request(
         args,
         token,
         "kv/range",

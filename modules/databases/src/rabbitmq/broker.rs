@@ -401,7 +401,7 @@ fn request(base_request: &Request, method: &str, path: &[&str], body: Option<Jso
 
 /// Sends a GET to the management API and returns the JSON. Fails unless the status is 200.
 fn api_get(base_request: &Request, path: &[&str], host: &mut Host) -> Result<Json, ModuleError> {
-    let response = host.question(&request(base_request, "GET", path, None))?;
+    let response = host.send_read_only(&request(base_request, "GET", path, None))?;
     let json = serde_json::from_slice(&response.body).unwrap_or_default();
     if response.status == Some(200) {
         Ok(json)

@@ -12,9 +12,9 @@ mod unix_socket;
 
 pub use connections::Connections;
 pub use environment::matches_no_proxy;
-pub use redirects::{joined, same_place};
+pub use redirects::{joined, may_forward_credentials};
 pub use retry::pause as pause_before_retry;
-pub use tls::{secured, verify_certificate_chain};
+pub use tls::{tls_handshake, verify_certificate_chain};
 
 use crate::Host;
 use crate::large_content::LargeContent;
@@ -207,7 +207,7 @@ impl Host {
     ///
     /// # Errors
     /// See [`Host::fetch`].
-    pub fn question(&mut self, request: &Request) -> Result<Response, ModuleError> {
+    pub fn send_read_only(&mut self, request: &Request) -> Result<Response, ModuleError> {
         for tries in 0.. {
             let timeout =
                 self.time_left().map_or(request.timeout, |left| left.min(request.timeout));
@@ -243,7 +243,7 @@ impl Host {
             return Ok(None);
         }
         self.require_approval()?;
-        self.question(request).map(Some)
+        self.send_read_only(request).map(Some)
     }
 
     /// Downloads the content at a URL, validating certificates.
@@ -413,7 +413,7 @@ pub fn ask(request: &Request) -> Result<Response, HttpError> {
     )?;
     let url_without_password = without_password(&request.url);
     // Do not send the password after a redirect to another origin.
-    let may_authenticate = redirects::same_place(&url_without_password, &first.url)
+    let may_authenticate = redirects::may_forward_credentials(&url_without_password, &first.url)
         && !(first.url != url_without_password
             && request.unredirected.iter().any(|name| name.eq_ignore_ascii_case("authorization")));
     if first.status != Some(401) || !may_authenticate {

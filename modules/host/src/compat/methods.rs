@@ -1,5 +1,9 @@
 //! Methods under the names that released versions had. Do not use them here.
 
+use crate::Assumption;
+use crate::processes::effects::CommandEffects;
+use crate::state_files::journal_files::Beginning;
+use protocol::messages::RollbackTimer;
 use crate::clients::docker::{Answer, Call, Engine};
 use crate::clients::http::{Request, Response};
 use crate::files::symlink_safety::ForeignLink;
@@ -308,6 +312,40 @@ impl Host {
     pub fn foresee_signatures(&mut self, device: &str, signatures: &[&str]) {
         self.plan_signatures(device, signatures);
     }
+
+    /// Alias for `finish_lockout_tracking`.
+    pub fn take_access(&mut self) -> bool {
+        self.finish_lockout_tracking()
+    }
+
+    /// Alias for `require_revertible`.
+    pub fn may_guard(
+        &mut self,
+        guard: &RollbackTimer,
+        module: &str,
+        changes: &[Change],
+    ) -> Result<(), ModuleError> {
+        self.require_revertible(guard, module, changes)
+    }
+
+    /// Alias for `assumption_count`.
+    pub fn taken(&self) -> Option<usize> {
+        self.assumption_count()
+    }
+
+    /// Alias for `with_assumption`.
+    pub fn guess<T>(
+        &mut self,
+        assumption: Assumption,
+        work: impl FnOnce(&mut Host) -> Result<T, ModuleError>,
+    ) -> Result<T, ModuleError> {
+        self.with_assumption(assumption, work)
+    }
+
+    /// Alias for `send_read_only`.
+    pub fn question(&mut self, request: &Request) -> Result<Response, ModuleError> {
+        self.send_read_only(request)
+    }
 }
 
 #[doc(hidden)]
@@ -348,6 +386,21 @@ impl Steps {
     pub fn stand(&mut self, step: &Step) {
         self.mark_failure_final(step);
     }
+
+    /// Alias for `was_interrupted_mid_change`.
+    pub fn had_begun(&mut self, step: &Step) -> bool {
+        self.was_interrupted_mid_change(step)
+    }
+
+    /// Alias for `prepare_start_entry`.
+    pub fn beginning(&mut self, step: &Step) -> Option<Beginning> {
+        self.prepare_start_entry(step)
+    }
+
+    /// Alias for `corruption_reason`.
+    pub fn damage(&mut self, step: &Step) -> Option<String> {
+        self.corruption_reason(step)
+    }
 }
 
 #[doc(hidden)]
@@ -360,6 +413,11 @@ impl Overlay {
     /// Alias for `possible_creator_of`.
     pub fn maker_of(&self, thing: HostObject<'_>) -> Option<&str> {
         self.possible_creator_of(thing)
+    }
+
+    /// Alias for `merge_uncertain`.
+    pub fn may_become(&mut self, after: Overlay, changes: &[Change], what: &str) {
+        self.merge_uncertain(after, changes, what)
     }
 }
 
@@ -400,5 +458,13 @@ impl Mounts<'_> {
     /// Alias for `mount_without_fstab`.
     pub fn mount_for_now(&mut self, line: &Line) -> Result<(), ModuleError> {
         self.mount_without_fstab(line)
+    }
+}
+
+#[doc(hidden)]
+impl CommandEffects {
+    /// Alias for `creates_nothing`.
+    pub fn is_nothing(&self) -> bool {
+        self.creates_nothing()
     }
 }

@@ -286,7 +286,7 @@ impl Steps {
     }
 
     /// Returns why the journal of a step's run cannot be read, if it is damaged.
-    pub fn damage(&mut self, step: &Step) -> Option<String> {
+    pub fn corruption_reason(&mut self, step: &Step) -> Option<String> {
         self.log(step)?.1.damaged.clone()
     }
 
@@ -320,13 +320,13 @@ impl Steps {
     }
 
     /// Returns true if a step had started a change when its run was interrupted.
-    pub fn had_begun(&mut self, step: &Step) -> bool {
+    pub fn was_interrupted_mid_change(&mut self, step: &Step) -> bool {
         self.log(step).is_some_and(|(_, log)| log.open.contains(&step.id))
     }
 
     /// Opens the journal and prepares the entry to write before a step's first change; `None` if
     /// that fails.
-    pub fn beginning(&mut self, step: &Step) -> Option<Beginning> {
+    pub fn prepare_start_entry(&mut self, step: &Step) -> Option<Beginning> {
         let claim = self.claim.clone()?;
         let (file, log) = self.log(step)?;
         // Write errors are reported when the step ends.

@@ -59,10 +59,10 @@ pub fn undeclared(user: &str, run: &Run, seen: Vec<Seen>) -> Undeclared {
         .filter(|resource| !resource.absent)
         .count();
     let (known, names) =
-        (ledger.tasks.iter().filter(belongs_to_run).count(), ledger.known_as(run, &seen));
+        (ledger.tasks.iter().filter(belongs_to_run).count(), ledger.other_names(run, &seen));
     let (tasks, others) = ledger.clone().undeclared(run, seen);
     let (doubtful, tasks): (Vec<Task>, Vec<Task>) =
-        tasks.into_iter().partition(|task| ledger.is_doubtful(run, task));
+        tasks.into_iter().partition(|task| ledger.may_belong_to_other_project(run, task));
     let created_resources = |tasks: &[Task]| {
         tasks
             .iter()

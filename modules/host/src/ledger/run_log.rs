@@ -366,7 +366,7 @@ fn finish_module_run(host: &mut Host, request: &Request, status: Status) -> Resp
         id: request.id,
         status,
         changes,
-        access: host.take_access(),
+        access: host.finish_lockout_tracking(),
         warnings: host.take_warnings(),
         ..Response::default()
     }

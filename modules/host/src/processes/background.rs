@@ -19,6 +19,9 @@ use std::os::unix::process::CommandExt;
 use std::path::{Path, PathBuf};
 use std::process::Stdio;
 
+#[doc(hidden)]
+pub use crate::compat::processes_background::*;
+
 /// The module name of a request that starts an async job. Its arguments are `jid`, `folder`,
 /// `seconds`, `module` and `args`.
 pub const STARTER: &str = "async_wrapper";
@@ -56,7 +59,7 @@ pub struct Content {
 const CONTENT_ARGUMENTS: [&str; 2] = ["_blob", "_support"];
 
 /// Returns true if `id` is a valid async job id, and so safe as a file name.
-pub fn is_name(id: &str) -> bool {
+pub fn is_valid_job_id(id: &str) -> bool {
     !id.is_empty()
         && !id.starts_with('.')
         && id.chars().all(|c| c.is_ascii_alphanumeric() || c == '.')
@@ -70,7 +73,7 @@ impl Job {
             request.args.get(name).and_then(Value::as_str).unwrap_or_default().to_string()
         };
         let id = text("jid");
-        if !is_name(&id) {
+        if !is_valid_job_id(&id) {
             return Err(ModuleError::failed(format!("`{id}` is not a valid job ID")));
         }
         let seconds =
@@ -294,7 +297,7 @@ impl Host {
     }
 
     fn job_file(&self, directory: &str, id: &str) -> Result<PathBuf, ModuleError> {
-        if is_name(id) { Ok(self.expand_home(directory).join(id)) } else { Err(no_job(id)) }
+        if is_valid_job_id(id) { Ok(self.expand_home(directory).join(id)) } else { Err(no_job(id)) }
     }
 }
 

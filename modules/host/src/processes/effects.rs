@@ -32,7 +32,7 @@ impl CommandEffects {
     }
 
     /// Returns true if the command creates nothing.
-    pub fn is_nothing(&self) -> bool {
+    pub fn creates_nothing(&self) -> bool {
         *self == CommandEffects::default()
     }
 
@@ -439,7 +439,7 @@ mod tests {
             "bash -c 'id -u app'",
             "rm -rf /x",
         ] {
-            assert!(left(line).is_nothing(), "{line}: {:?}", left(line));
+            assert!(left(line).creates_nothing(), "{line}: {:?}", left(line));
         }
     }
 
@@ -490,8 +490,8 @@ mod tests {
         let argv = |words: &[&str]| {
             Map::from_iter([("argv".into(), Value::list(words.iter().map(Value::str)))])
         };
-        assert!(predict_for_task("command", &argv(&["cat", "/etc/os-release"])).is_nothing());
-        assert!(!predict_for_task("command", &argv(&["tee", "/etc/os-release"])).is_nothing());
+        assert!(predict_for_task("command", &argv(&["cat", "/etc/os-release"])).creates_nothing());
+        assert!(!predict_for_task("command", &argv(&["tee", "/etc/os-release"])).creates_nothing());
         assert!(predict_for_task("script", &argv(&["cat", "/etc/os-release"])).anything);
     }
 }

@@ -7,7 +7,7 @@
 
 use super::evidence::{self, Lockout};
 use super::login::{Login, login, ssh_connection};
-pub use super::login_changes::may_decide;
+pub use super::login_changes::may_affect_logins;
 use super::login_changes::{enabled_firewall, login_program, may_lock_out};
 use super::login_state::{LoginState, LoginTarget};
 use super::restore_commands::{self, RollbackPhase, RollbackStep};
@@ -107,7 +107,7 @@ impl Host {
     }
 
     /// Snapshots the login configuration before the first command of a module run, for
-    /// `take_access` to compare afterwards.
+    /// `finish_lockout_tracking` to compare afterwards.
     pub(crate) fn snapshot_before_command(&mut self) {
         if self.memory.module_run.get::<Access>().is_none_or(|access| access.before.is_some()) {
             return;
@@ -143,7 +143,7 @@ impl Host {
     /// Ends lockout tracking for the module run, and returns true if anything that affects logins
     /// has changed. Compares snapshots to find what commands changed, and saves the steps to roll
     /// that back.
-    pub fn take_access(&mut self) -> bool {
+    pub fn finish_lockout_tracking(&mut self) -> bool {
         let Some(access) = self.memory.module_run.take::<Access>() else { return false };
         if access.changed {
             LAST_CHANGE.store(now(), Ordering::Relaxed);
@@ -310,7 +310,7 @@ pub fn report_rollbacks(once: bool) {
 }
 
 /// Records that the controller is alive, and will send heartbeats from now on.
-pub fn expect() {
+pub fn expect_heartbeats() {
     LAST_HEARTBEAT.store(now().max(1), Ordering::Relaxed);
 }
 
@@ -376,10 +376,11 @@ pub fn settle_earlier_rollbacks() {
     }
 }
 
-/// Updates the time of the controller's last sign of life, if `expect` has announced heartbeats.
+/// Updates the time of the controller's last sign of life, if `expect_heartbeats` has announced
+/// heartbeats.
 pub fn record_heartbeat() {
     if LAST_HEARTBEAT.load(Ordering::Relaxed) != 0 {
-        expect();
+        expect_heartbeats();
     }
 }
 

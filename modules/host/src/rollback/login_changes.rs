@@ -290,7 +290,7 @@ pub(super) fn login_program(line: &str) -> Option<Option<Backend>> {
 }
 
 /// Returns true if a shell line, judged by its words alone, may change who can log in.
-pub fn may_decide(line: &str) -> bool {
+pub fn may_affect_logins(line: &str) -> bool {
     let mut words = line
         .split(|c: char| c.is_whitespace() || "'\"`;&|()<>=".contains(c))
         .filter(|word| !word.is_empty());
@@ -406,11 +406,11 @@ mod tests {
             assert_eq!(may_lock_out(&change), reported, "{change:?}");
         }
         assert!(
-            may_decide("rm /etc/sudoers.d/ops")
-                && may_decide("echo x >>/etc/ssh/sshd_config")
-                && may_decide("ufw enable")
+            may_affect_logins("rm /etc/sudoers.d/ops")
+                && may_affect_logins("echo x >>/etc/ssh/sshd_config")
+                && may_affect_logins("ufw enable")
         );
-        assert!(!may_decide("cat /etc/sudoers") && !may_decide("apt-get install -y python3"));
+        assert!(!may_affect_logins("cat /etc/sudoers") && !may_affect_logins("apt-get install -y python3"));
         let on = change(Action::Update, "chain", "iptables -t filter INPUT")
             .field("policy", "ACCEPT", "DROP");
         assert_eq!(enabled_firewall(&on), Some(Backend::Iptables));

@@ -13,6 +13,9 @@ use std::sync::OnceLock;
 use std::sync::atomic::{AtomicU64, Ordering};
 use std::time::Duration;
 
+#[doc(hidden)]
+pub use crate::compat::state_files_leftovers::*;
+
 /// The directory for this process's links. It is unset while the process is read-only.
 static REGISTRY_DIRECTORY: OnceLock<Option<PathBuf>> = OnceLock::new();
 static COUNT: AtomicU64 = AtomicU64::new(0);
@@ -185,7 +188,7 @@ fn remove_leftovers_in(directory: &Path) {
 }
 
 /// Removes the tracking directory if it is empty. Call it when this process is done.
-pub fn leave() {
+pub fn remove_tracking_directory() {
     if let Some(Some(directory)) = REGISTRY_DIRECTORY.get() {
         let _ = fs::remove_dir(directory);
     }

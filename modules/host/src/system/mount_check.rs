@@ -2,7 +2,7 @@
 //! replacement mount in advance.
 
 use super::devices::Device;
-use super::mount_table::{MountPoint, is_one, mount_points};
+use super::mount_table::{MountPoint, is_same_file, mount_points};
 use super::mounts::{KIND, Line, Mounted, Mounts, matches_fs_type};
 use crate::calls::device_parts;
 use protocol::outcome::{Failure, ModuleError};
@@ -29,7 +29,7 @@ impl Mounts<'_> {
         let point = topmost_mount(path);
         if line.bind() {
             // Both sides of a bind mount are the same directory or file.
-            return !is_one(path, Path::new(&line.source));
+            return !is_same_file(path, Path::new(&line.source));
         }
         if !matches_fs_type(&mounted.fstype, &line.fstype) {
             return true;

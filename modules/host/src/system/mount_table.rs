@@ -7,6 +7,9 @@ use std::ffi::OsString;
 use std::os::unix::ffi::{OsStrExt, OsStringExt};
 use std::path::{Path, PathBuf};
 
+#[doc(hidden)]
+pub use crate::compat::system_mount_table::*;
+
 /// One line of `/proc/self/mountinfo`; see proc_pid_mountinfo(5).
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub(crate) struct MountPoint {
@@ -105,7 +108,7 @@ impl Host {
 }
 
 /// Returns true if two paths refer to the same file or directory, as both sides of a bind mount do.
-pub fn is_one(first: &Path, second: &Path) -> bool {
+pub fn is_same_file(first: &Path, second: &Path) -> bool {
     use std::os::unix::fs::MetadataExt;
     let number =
         |path: &Path| std::fs::metadata(path).map(|metadata| (metadata.dev(), metadata.ino())).ok();

@@ -44,11 +44,11 @@ impl Host {
         {
             return Ok(value);
         }
-        let assumption_count = self.taken();
+        let assumption_count = self.assumption_count();
         match observe(self) {
             // The program that reports the setting may still be installed, along with a value.
             Err(ModuleError::Unknown(why)) if assumption_count.is_some() => Ok(Value::unknown(why)),
-            Ok(_) if self.taken() != assumption_count => {
+            Ok(_) if self.assumption_count() != assumption_count => {
                 Ok(Value::unknown(format!("the {} {}", setting.kind, setting.name)))
             }
             observed => observed,

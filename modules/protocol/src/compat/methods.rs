@@ -1,5 +1,8 @@
 //! Methods under the names that released versions had. Do not use them here.
 
+use crate::change::Named;
+use crate::ledger::{Known, Ledger, Run, Seen, Task};
+use crate::listing::{Entries, Listing};
 use crate::change::Change;
 use crate::ledger::Resource;
 use crate::outcome::ModuleError;
@@ -37,5 +40,34 @@ impl ModuleError {
     /// Alias for `mark_not_started`.
     pub fn before_anything(self) -> ModuleError {
         self.mark_not_started()
+    }
+}
+
+#[doc(hidden)]
+impl Ledger {
+    /// Alias for `may_belong_to_other_project`.
+    pub fn is_doubtful(&self, run: &Run, task: &Task) -> bool {
+        self.may_belong_to_other_project(run, task)
+    }
+
+    /// Alias for `other_names`.
+    pub fn known_as(&self, run: &Run, seen: &[Seen]) -> Vec<Known> {
+        self.other_names(run, seen)
+    }
+}
+
+#[doc(hidden)]
+impl Named {
+    /// Alias for `matches_name`.
+    pub fn is_called(&self, name: &str) -> bool {
+        self.matches_name(name)
+    }
+}
+
+#[doc(hidden)]
+impl Listing {
+    /// Alias for `entries_in_tail`.
+    pub fn last(&self, left: usize) -> Entries<'_> {
+        self.entries_in_tail(left)
     }
 }

@@ -30,12 +30,12 @@ pub fn write_frame<T: Serialize>(to: &mut impl Write, message: &T) -> io::Result
 
 /// Encodes a message as a frame, including its length prefix.
 pub fn encode<T: Serialize>(message: &T) -> io::Result<Vec<u8>> {
-    encode_with_room(message, 0)
+    encode_with_capacity(message, 0)
 }
 
 /// Like [`encode`], but preallocates room for `content` bytes. A growing buffer would be copied,
 /// and could end up twice as large.
-pub fn encode_with_room<T: Serialize>(message: &T, content: usize) -> io::Result<Vec<u8>> {
+pub fn encode_with_capacity<T: Serialize>(message: &T, content: usize) -> io::Result<Vec<u8>> {
     // Most messages fit.
     let mut bytes = Vec::with_capacity(512 + content);
     bytes.extend([0; 4]);

@@ -166,13 +166,13 @@ impl Conditions<'_> {
                 script_message: format!("{creates} exists, matching creates option"),
             }));
         }
-        let assumptions_before = host.taken();
+        let assumptions_before = host.assumption_count();
         if let Some(removes) = self.removes
             && !self.glob_matches_any(host, removes)?
         {
             // An earlier task may create the path, so plan to run the command. The change reports
             // that assumption.
-            if host.taken() != assumptions_before {
+            if host.assumption_count() != assumptions_before {
                 return Ok(None);
             }
             let message =

@@ -55,7 +55,7 @@ fn gather(root: &str, ttl: u64, host: &mut Host) -> Result<Map, ModuleError> {
     let mut request = request(&format!("{root}/api/token"));
     request.method = "PUT".into();
     request.headers.push(("X-aws-ec2-metadata-token-ttl-seconds".into(), ttl.to_string()));
-    let response = host.question(&request)?;
+    let response = host.send_read_only(&request)?;
     if response.status != Some(200) {
         let failure = Failure::new(format!(
             "Failed to retrieve metadata token from AWS: {} {}",
@@ -105,7 +105,7 @@ impl Collector<'_> {
     fn fetch_path(&self, path: &str, host: &mut Host) -> Result<Option<String>, ModuleError> {
         let mut request = request(&format!("{}/{path}", self.root));
         request.headers.push(("X-aws-ec2-metadata-token".into(), self.token.clone()));
-        let response = host.question(&request)?;
+        let response = host.send_read_only(&request)?;
         Ok((response.status == Some(200))
             .then(|| String::from_utf8_lossy(&response.body).into_owned()))
     }

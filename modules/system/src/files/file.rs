@@ -458,12 +458,12 @@ fn ensure_symlink(
         args.path.parent().unwrap_or(Path::new("/"))
     };
     let resolved_target = normal(&base.join(&src));
-    let assumptions_before = host.taken();
+    let assumptions_before = host.assumption_count();
     // Assume that a target which an earlier task may create exists. The apply fails if it does not.
     if !args.force
         && args.src.is_some()
         && host.files().stat_followed(&resolved_target)?.is_none()
-        && host.taken() == assumptions_before
+        && host.assumption_count() == assumptions_before
     {
         let message = format!(
             "src file does not exist, use 'force=yes' if you really want to create the link: {}",

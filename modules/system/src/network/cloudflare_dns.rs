@@ -119,7 +119,7 @@ impl ApiClient<'_> {
 
     /// Sends a GET request to the API, in plans too, and returns the items of its `result` list.
     fn get_items(&self, path: &str, host: &mut Host) -> Result<Vec<Json>, ModuleError> {
-        let response = parse_response(host.question(&self.request("GET", path, None))?)?;
+        let response = parse_response(host.send_read_only(&self.request("GET", path, None))?)?;
         Ok(response.as_array().cloned().unwrap_or_default())
     }
 

@@ -88,7 +88,7 @@ fn evaluate_string(text: &str, node: &Node, frame: &Arc<Frame>) -> Result<Condit
     .map_err(|e| Box::new(as_condition_error(*e)))?;
     let value = Template::new(&template, node.place()).identify(value, frame);
     if let Some(label) = value.first_unknown() {
-        let truth = lone(&template).and_then(|inner| {
+        let truth = sole_expression(&template).and_then(|inner| {
             partial_condition::evaluate_three_valued(inner, &mut |part| {
                 evaluate_part(part, node, frame)
             })
@@ -99,7 +99,7 @@ fn evaluate_string(text: &str, node: &Node, frame: &Arc<Frame>) -> Result<Condit
         Value::Bool(b) => Ok(from_bool(*b)),
         // `{{ name }}` may yield a condition that the user wrote elsewhere. Strings from hosts are
         // never evaluated.
-        Value::Str(produced) if lone(text).is_some() => {
+        Value::Str(produced) if sole_expression(text).is_some() => {
             match !is_template(produced)
                 && reads_variables(text, node.place())
                 && frame.is_user_written(produced)
@@ -142,7 +142,7 @@ fn evaluate_blocks(text: &str, node: &Node, frame: &Arc<Frame>) -> Result<Condit
 }
 
 /// Returns the expression inside a string that is exactly one `{{ … }}`, otherwise `None`.
-pub fn lone(text: &str) -> Option<&str> {
+pub fn sole_expression(text: &str) -> Option<&str> {
     let inner = text.trim().strip_prefix("{{")?.strip_suffix("}}")?;
     (!inner.contains("{{") && !inner.contains("}}")).then(|| inner.trim_matches('-').trim())
 }

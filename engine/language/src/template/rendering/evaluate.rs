@@ -21,7 +21,7 @@ use std::sync::Arc;
 /// Renders a template nested in a string of another template, such as a lookup argument.
 pub(crate) fn render_nested(text: &str) -> std::result::Result<JinjaValue, Error> {
     let Some(frame) = Frame::running() else { return Ok(JinjaValue::from(text)) };
-    evaluate(text, &Place::nowhere("an argument of a lookup"), &frame)
+    evaluate(text, &Place::synthetic("an argument of a lookup"), &frame)
         .map_err(|diagnostic| from_diagnostic(*diagnostic))
 }
 

@@ -194,7 +194,7 @@ pub(crate) fn run(
     frame::require_task_started(frame.as_deref())?;
     let mut handler = |request| match &frame {
         Some(frame) => handle_plugin_request(request, frame).map_err(|e| {
-            diagnose(&e, &Place::nowhere("a plugin"), None, frame).ansible_message().to_owned()
+            diagnose(&e, &Place::synthetic("a plugin"), None, frame).ansible_message().to_owned()
         }),
         None => Ok(None),
     };
@@ -240,7 +240,7 @@ pub(crate) fn handle_plugin_request(
         }
         Question::Render(text, names, options) => {
             let (place, frame) =
-                (Place::nowhere("a plugin's text"), frame.with(names.into_iter().collect()));
+                (Place::synthetic("a plugin's text"), frame.with(names.into_iter().collect()));
             let options: Vec<(&str, String)> =
                 options.iter().map(|(name, value)| (name.as_str(), value.to_string())).collect();
             let rendered = match options.as_slice() {
@@ -292,7 +292,7 @@ fn call_through_template(
     let names: IndexMap<String, Value> = values
         .chain(kwargs.into_iter().map(|(name, value)| (format!("_arg_{name}"), value)))
         .collect();
-    let place = Place::nowhere("a plugin's call");
+    let place = Place::synthetic("a plugin's call");
     evaluate::evaluate(&text, &place, &frame.with(names))
         .map_err(|diagnostic| from_diagnostic(*diagnostic))
         .and_then(|value| to_plain_data(&value))

@@ -18,13 +18,13 @@ impl Drop for Restore {
 }
 
 /// Runs `render` speculatively: templates fail if they need anything but variables.
-pub fn guessing<T>(render: impl FnOnce() -> T) -> T {
+pub fn speculatively<T>(render: impl FnOnce() -> T) -> T {
     let _restore = Restore(IS_SPECULATIVE.replace(true));
     render()
 }
 
-/// Returns true within [`guessing`], which renders ahead of time for a task that may never run. In
-/// that case it also prevents caching, because the task's real render may differ.
+/// Returns true within [`speculatively`], which renders ahead of time for a task that may never
+/// run. In that case it also prevents caching, because the task's real render may differ.
 pub(crate) fn is_speculative() -> bool {
     let is_speculative = IS_SPECULATIVE.get();
     if is_speculative {

@@ -12,7 +12,7 @@ const FILE_PREFIX: char = '\u{2}';
 /// Prefix of an inline template whose backslashes are literal.
 const LITERAL_PREFIX: char = '\u{3}';
 /// Prefix for partial rendering, followed by the normal name.
-const GAPS_PREFIX: char = '\u{4}';
+const PARTIAL_RENDER_PREFIX: char = '\u{4}';
 
 /// Prefix for an import without context, followed by the normal name.
 const NO_CONTEXT_PREFIX: char = '\u{5}';
@@ -35,7 +35,7 @@ pub(crate) fn for_file(path: &Path, text: &str) -> String {
 
 /// Marks a template's name for partial rendering, with placeholders for unknown values.
 pub(crate) fn with_gaps(name: &str) -> String {
-    format!("{GAPS_PREFIX}{name}")
+    format!("{PARTIAL_RENDER_PREFIX}{name}")
 }
 
 /// Marks a template's name, or a file name to look for, as imported without context.
@@ -50,7 +50,7 @@ pub(crate) fn strip_no_context_prefix(name: &str) -> Option<&str> {
 
 /// Returns true if the name is marked for partial rendering by `with_gaps`.
 pub(crate) fn has_gaps(name: &str) -> bool {
-    strip_no_context_prefix(name).unwrap_or(name).starts_with(GAPS_PREFIX)
+    strip_no_context_prefix(name).unwrap_or(name).starts_with(PARTIAL_RENDER_PREFIX)
 }
 
 /// Returns true if the name is that of a template file.
@@ -60,7 +60,7 @@ pub(crate) fn is_file(name: &str) -> bool {
 
 /// Returns the source of the template with this name.
 pub(crate) fn source_of(name: &str) -> Option<Cow<'_, str>> {
-    let name = name.trim_start_matches([GAPS_PREFIX, NO_CONTEXT_PREFIX]);
+    let name = name.trim_start_matches([PARTIAL_RENDER_PREFIX, NO_CONTEXT_PREFIX]);
     if let Some(text) = name.strip_prefix(TEXT_PREFIX) {
         return Some(Cow::Borrowed(text));
     }
@@ -72,10 +72,11 @@ pub(crate) fn source_of(name: &str) -> Option<Cow<'_, str>> {
     }
 }
 
-/// Returns the path and text of a template file.
+/// Decodes the path and source text that `for_file` embedded in a MiniJinja template name. Returns
+/// `None` for an inline template.
 pub(crate) fn file_of(name: &str) -> Option<(PathBuf, String)> {
     let (path, text) = name
-        .trim_start_matches([GAPS_PREFIX, NO_CONTEXT_PREFIX])
+        .trim_start_matches([PARTIAL_RENDER_PREFIX, NO_CONTEXT_PREFIX])
         .strip_prefix(FILE_PREFIX)?
         .split_once('\0')?;
     Some((PathBuf::from(path), text.to_owned()))

@@ -97,7 +97,7 @@ pub(crate) fn from_data(value: &Value) -> Option<BigInt> {
     }
 }
 
-/// Converts an integer to data.
+/// Converts a big integer to a [`Value`]. Fails if the integer exceeds the size limit.
 pub(crate) fn to_data(integer: BigInt) -> Result<Value, Error> {
     match integer.to_i64() {
         Some(small) => Ok(Value::Int(small)),

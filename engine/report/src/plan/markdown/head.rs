@@ -8,7 +8,7 @@ use crate::plan::text::abbreviated_names;
 use crate::plan::{leftovers, rolling_update};
 use plan::rules::Verdict;
 use std::fmt::Write;
-use terminal::legible::markdown::{code, fenced, within_html, words};
+use terminal::legible::markdown::{code, fenced, within_html, escape_inline};
 
 /// The maximum number of waves listed per play.
 const MAX_LISTED_WAVES: usize = 20;
@@ -91,7 +91,7 @@ fn failures<'a>(overview: &Overview<'a>, outline: &Outline<'a>, max_bytes: usize
         items.push(format!(
             "- {} on {}: {}\n",
             format_task_label(outline.task_label(failure.task)),
-            words(&abbreviated_names(&failure.hosts)),
+            escape_inline(&abbreviated_names(&failure.hosts)),
             code(&clip(failure.reason))
         ));
     }
@@ -124,7 +124,7 @@ fn destructive_item(entry: &Destructive<'_>, max_names: usize) -> String {
     let mut out = format!(
         "- **{}** {}{place} {}",
         action.verb(),
-        words(&entry.counted_kind()),
+        escape_inline(&entry.counted_kind()),
         listed_names.join(", ")
     );
     if names.len() > listed_names.len() {
@@ -137,7 +137,7 @@ fn destructive_item(entry: &Destructive<'_>, max_names: usize) -> String {
         let _ = write!(out, " **{size}**");
     }
     let drift = if action.is_drift { ", as drift" } else { "" };
-    let hosts = words(&abbreviated_names(hosts));
+    let hosts = escape_inline(&abbreviated_names(hosts));
     format!("{out}{drift}\\\n  on {hosts} — {}\n", format_task_label(action.task))
 }
 
@@ -145,7 +145,7 @@ fn destructive_item(entry: &Destructive<'_>, max_names: usize) -> String {
 fn undeclared(overview: &Overview<'_>, max_bytes: usize) -> String {
     let mut items = Vec::new();
     for (hosts, resources) in overview.undeclared() {
-        let hosts = words(&abbreviated_names(&hosts));
+        let hosts = escape_inline(&abbreviated_names(&hosts));
         items.extend(resources.iter().map(|name| format!("- {} on {hosts}\n", code(&clip(name)))));
     }
     titled_list(UNDECLARED_HEADING, &items, max_bytes)
@@ -165,16 +165,16 @@ fn notes(overview: &Overview<'_>, outline: &Outline<'_>) -> Vec<String> {
     if let Some(message) =
         leftovers::undeclared_message(&plan.left).filter(|_| !overview.annotations.is_diff)
     {
-        notes.push(format!("\n{}\n", words(&message)));
+        notes.push(format!("\n{}\n", escape_inline(&message)));
     }
     if let Some((certainty_summary, causes)) = outline.certainty.summarize(format_task_label) {
         let causes: Vec<String> = causes.iter().map(|line| format!("- {line}\n")).collect();
         notes.push(format!("\n{certainty_summary}\n\n{}", causes.concat()));
     }
     for rollout in rolling_update::find_rollouts(plan) {
-        let mut note = format!("\n**{}**. {}\n\n", words(&rollout.title()), words(&rollout.rule));
+        let mut note = format!("\n**{}**. {}\n\n", escape_inline(&rollout.title()), escape_inline(&rollout.rule));
         for (number, hosts) in rollout.waves.iter().take(MAX_LISTED_WAVES).enumerate() {
-            let _ = writeln!(note, "{}. {}", number + 1, words(&clip(hosts)));
+            let _ = writeln!(note, "{}. {}", number + 1, escape_inline(&clip(hosts)));
         }
         if rollout.waves.len() > MAX_LISTED_WAVES {
             let _ = writeln!(note, "\n… and {} more", rollout.waves.len() - MAX_LISTED_WAVES);

@@ -8,7 +8,7 @@ use crate::apply::outcome::action_result::ActionResult;
 use crate::vars::HostScope;
 use language::diagnostic::{Diagnostic, Kind, Result};
 use language::source::Place;
-use language::template::{Binding, Condition, Scope, lone};
+use language::template::{Binding, Condition, Scope, sole_expression};
 use language::yaml::{Data, Node};
 use playbook::Vars;
 use protocol::arguments::FromValue;
@@ -69,7 +69,7 @@ pub(crate) fn assert(ctx: &TaskContext<'_>, scope: &HostScope) -> Result<ActionR
         }
     }
     let mut returns = quiet;
-    let is_template = |node: &Node| node.as_str().is_some_and(|text| lone(text).is_some());
+    let is_template = |node: &Node| node.as_str().is_some_and(|text| sole_expression(text).is_some());
     if conditions.iter().any(is_template) {
         // Playbooks match on Ansible's exact wording.
         let msg = "Conditionals should not be surrounded by templating delimiters such as {{ }} or {% %}.";
@@ -98,7 +98,7 @@ fn conditions(ctx: &TaskContext<'_>, that: &Node, scope: &HostScope) -> Result<V
     if let Some(items) = that.as_list() {
         return Ok(items.iter().map(as_condition).collect());
     }
-    let Some(name) = that.as_str().and_then(lone) else { return Ok(vec![as_condition(that)]) };
+    let Some(name) = that.as_str().and_then(sole_expression) else { return Ok(vec![as_condition(that)]) };
     if let Some(Binding::Source(node)) = scope.lookup(name) {
         return Ok(node
             .as_list()
@@ -130,7 +130,7 @@ fn arguments_from_template(
             .collect()
     };
     if let Some(Binding::Source(node)) =
-        template.as_str().and_then(lone).and_then(|name| scope.lookup(name))
+        template.as_str().and_then(sole_expression).and_then(|name| scope.lookup(name))
         && node.as_map().is_some()
     {
         return Ok(to_vars(&node));

@@ -55,7 +55,7 @@ impl TaskContext<'_> {
         let Some(targeted) = self.targeted_resources() else { return false };
         let matched: Vec<Named> = targeted
             .into_iter()
-            .filter(|resource| changes.iter().any(|change| resource.is_called(&change.name)))
+            .filter(|resource| changes.iter().any(|change| resource.matches_name(&change.name)))
             .collect();
         let is_unmatched = matched.is_empty();
         lock(&self.run.selection.matched_targets).extend(matched);

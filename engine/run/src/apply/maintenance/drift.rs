@@ -226,7 +226,7 @@ impl Run {
         let changed = if changes.is_empty() { Changed::No } else { Changed::Yes };
         let result = match failure {
             Some(failure) => {
-                self.progress.leave(host, HostExit::Failed);
+                self.progress.remove_from_play(host, HostExit::Failed);
                 TaskResult {
                     hint: failure.hint.map(Into::into),
                     ..TaskResult::plain(Status::Failed, Some(redactor.text(&failure.message)))
@@ -243,7 +243,7 @@ impl Run {
             Kind::Failed => (HostExit::Failed, Status::Failed),
             _ => (HostExit::Unreachable, Status::Unreachable),
         };
-        self.progress.leave(host, exit);
+        self.progress.remove_from_play(host, exit);
         self.progress.count(host, |counts| {
             if exit == HostExit::Failed { counts.failed += 1 } else { counts.unreachable += 1 }
         });

@@ -23,7 +23,7 @@ pub struct Disturbed {
 impl Run {
     /// Modifies, stops or removes a project's managed resources on hosts, limited to what its own
     /// tasks can repair.
-    pub async fn disturb(&self, hosts: &[String]) -> Vec<Disturbed> {
+    pub async fn inject_drift(&self, hosts: &[String]) -> Vec<Disturbed> {
         let ledgers = self.read_ledgers(hosts).await;
         let mut results = Vec::new();
         for (host, stored) in ledgers {

@@ -126,7 +126,7 @@ impl HostPrune<'_> {
 
     /// Fails the host before anything is removed.
     fn fail(&self, summary: String, hint: Option<String>) {
-        self.run.progress.leave(self.host, HostExit::Failed);
+        self.run.progress.remove_from_play(self.host, HostExit::Failed);
         let name =
             recorded_task_name("remove what is no longer declared", "prune", self.host, "", false);
         self.report(name, TaskResult { hint, ..TaskResult::plain(Status::Failed, Some(summary)) });
@@ -249,7 +249,7 @@ impl HostPrune<'_> {
                 (task.requests_left - 1, task.elapsed + started_at.elapsed());
             can_continue = !matches!(result.status, Status::Failed | Status::Unreachable);
             if !can_continue && !self.run.has_deviated(self.host) {
-                self.run.progress.leave(
+                self.run.progress.remove_from_play(
                     self.host,
                     if result.status == Status::Failed {
                         HostExit::Failed

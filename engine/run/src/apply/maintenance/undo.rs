@@ -306,7 +306,7 @@ impl<'a> HostUndo<'a> {
         // A host that has deviated from the plan has its exit reason already.
         let exit = self.exit_reason.or(self.has_failed.then_some(HostExit::Failed));
         if let Some(exit) = exit.filter(|exit| *exit != HostExit::Stale) {
-            run.progress.leave(host, exit);
+            run.progress.remove_from_play(host, exit);
         }
     }
 }

@@ -31,7 +31,7 @@ pub(crate) fn mark_path_unknown(target: &Target, path: Option<&str>, origin: &st
     match path {
         _ if !is_controller(target) => {}
         Some(path) => planned::mark_content_unknown(Path::new(path), origin),
-        None => planned::may_make(origin, ""),
+        None => planned::record_possible_writer(origin, ""),
     }
 }
 
@@ -47,7 +47,7 @@ impl CommandWords {
         }
         let is_command = playbook::controller_actions::traits(module).runs_command;
         let may_write_files =
-            !is_command || !host::processes::effects::predict_for_task(module, args).is_nothing();
+            !is_command || !host::processes::effects::predict_for_task(module, args).creates_nothing();
         may_write_files.then(|| CommandWords(Value::from(args.clone()).to_json().to_string()))
     }
 }
@@ -94,12 +94,12 @@ pub(crate) async fn record_planned_changes(
             },
             _ if may_create_files(change) => command_words
                 .iter()
-                .for_each(|command_words| planned::may_make(&origin, &command_words.0)),
+                .for_each(|command_words| planned::record_possible_writer(&origin, &command_words.0)),
             _ => {}
         }
     }
     if matches!(response.status, Status::Unknown(_)) {
-        command_words.iter().for_each(|command_words| planned::may_make(&origin, &command_words.0));
+        command_words.iter().for_each(|command_words| planned::record_possible_writer(&origin, &command_words.0));
     }
 }
 

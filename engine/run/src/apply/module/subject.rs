@@ -36,7 +36,7 @@ pub(crate) fn of(ctx: &TaskContext<'_>, scope: &HostScope, args: &Map) -> String
         return value.redacted().to_string();
     }
     let partly_known = unrendered_argument(ctx, name)
-        .and_then(|node| ctx.run.templates.sketch(node, &scope.shared()));
+        .and_then(|node| ctx.run.templates.render_partial(node, &scope.shared()));
     partly_known.unwrap_or_else(|| GAP.to_owned())
 }
 

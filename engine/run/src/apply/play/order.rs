@@ -30,7 +30,7 @@ pub(crate) fn insert_steps(
         // other host.
         let needs_barrier = |step: &Arc<Step>| {
             step.is_include()
-                || dag::observes(step, &order)
+                || dag::observes_other_hosts(step, &order)
                 || (order.once)(step)
                 || (order.meets)(step)
         };

@@ -469,7 +469,7 @@ impl Run {
         remaining_error: Option<&str>,
     ) -> Diagnostic {
         self.progress.count(host, |counts| counts.failed += 1);
-        self.progress.leave(host, HostExit::Failed);
+        self.progress.remove_from_play(host, HostExit::Failed);
         let rollback_outcome = match (rolled_back, remaining_error) {
             ([], _) => "and they could not be rolled back",
             (_, Some(_)) => "and still refuses them although the changes were rolled back",

@@ -143,7 +143,7 @@ impl Batch {
 
     /// Removes a host from the play.
     pub(crate) fn remove_host(&self, run: &Run, host: &str, exit: HostExit) {
-        run.progress.leave(host, exit);
+        run.progress.remove_from_play(host, exit);
         write(&self.instance.gone).insert(host.to_string());
     }
 

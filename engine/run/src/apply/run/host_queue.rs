@@ -186,7 +186,8 @@ impl QueueSlot {
         self.ticket.iter().for_each(Ticket::note_change);
     }
 
-    /// Returns the number of possible changes made by earlier steps on any host.
+    /// Returns a counter that increases whenever an earlier step, on any host, may have changed
+    /// something. Compare two readings to detect a change between them.
     pub(crate) fn earlier_changes(&self) -> u64 {
         self.ticket.as_ref().map_or(0, Ticket::earlier_changes)
     }

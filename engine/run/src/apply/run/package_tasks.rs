@@ -8,7 +8,7 @@
 use crate::graph::{Context, Step};
 use crate::vars::{Fleet, HostScope, PlayInstance};
 use language::locks::lock;
-use language::template::{Condition, Templates, guessing};
+use language::template::{Condition, Templates, speculatively};
 use language::yaml::Node;
 use playbook::Task;
 use protocol::value::{Map, Value};
@@ -121,7 +121,7 @@ impl PackageTasks {
             let scope = HostScope::of_host(fleet, host)
                 .in_play(group.play.clone())
                 .in_context(step.context.clone());
-            guessing(|| PackagePredictor { templates, step }.packages(&scope)).unwrap_or_default()
+            speculatively(|| PackagePredictor { templates, step }.packages(&scope)).unwrap_or_default()
         });
         let mut seen = HashSet::new();
         names

@@ -114,7 +114,7 @@ impl Progress {
     }
 
     /// Removes the host from the play.
-    pub fn leave(&self, host: &str, exit: HostExit) {
+    pub fn remove_from_play(&self, host: &str, exit: HostExit) {
         self.with(host, |h| h.host_exit = Some(exit));
     }
 
@@ -461,7 +461,7 @@ impl Progress {
 
     /// Returns the hosts with tasks or handlers left to run. The count of tasks is `usize::MAX`
     /// while one is still running.
-    pub fn undone(&self) -> Vec<UnfinishedHost> {
+    pub fn unfinished_hosts(&self) -> Vec<UnfinishedHost> {
         let hosts = lock(&self.hosts);
         let is_unfinished = |h: &HostProgress| {
             h.unreached_count > 0

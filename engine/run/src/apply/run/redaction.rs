@@ -126,7 +126,7 @@ impl Redactor {
     /// them.
     pub(super) fn extended(&self, other: &Redactor) -> Option<Redactor> {
         self.secrets
-            .with_long(&other.secrets)
+            .with_long_secrets(&other.secrets)
             .map(|secrets| Redactor { secrets, has_secret_command: false })
     }
 

@@ -1,7 +1,7 @@
 //! Connections to a Docker Engine over a Unix socket, TCP, TLS or SSH.
 
 use super::Engine;
-use crate::clients::http::{Request, secured};
+use crate::clients::http::{Request, tls_handshake};
 use rustls::{ClientConnection, StreamOwned};
 use std::io::{self, Error, Read, Write};
 use std::net::{Shutdown, TcpStream, ToSocketAddrs};
@@ -140,7 +140,7 @@ pub(super) fn open(
         client_certificate: engine.client_certificate.clone(),
         ..Request::get(&engine.address)
     };
-    Ok(Box::new(secured(&request, engine.tls_hostname.as_deref().unwrap_or(name), stream)?))
+    Ok(Box::new(tls_handshake(&request, engine.tls_hostname.as_deref().unwrap_or(name), stream)?))
 }
 
 /// Connects to the first reachable address of `host:port`, with `timeout` as the timeout for each

@@ -32,7 +32,7 @@ pub(super) fn next_request(
     drop_headers(&mut next, |name| {
         original.unredirected.iter().any(|listed| listed.eq_ignore_ascii_case(name))
     });
-    if !same_place(&original.url, &next.url) {
+    if !may_forward_credentials(&original.url, &next.url) {
         drop_headers(&mut next, |name| !is_safe_to_forward(name));
     }
     Some(next)
@@ -52,7 +52,7 @@ fn drop_headers(request: &mut Request, unwanted: impl Fn(&str) -> bool) {
 
 /// Returns true if credentials for the first URL may be sent to the second: it has the same host
 /// and port, and either the same scheme or HTTPS.
-pub fn same_place(first: &str, second: &str) -> bool {
+pub fn may_forward_credentials(first: &str, second: &str) -> bool {
     let parts = |url: &str| {
         let (scheme, rest) = url.split_once("://").unwrap_or_default();
         (

@@ -83,7 +83,7 @@ fn overloaded_service_is_retried() {
     let ask = |method: &str, answers: &'static [&'static str]| {
         let (url, server) = serve(answers);
         let request = Request { method: method.into(), use_proxy: false, ..Request::get(&url) };
-        let answer = crate::test_support::TestHost::new().host.question(&request).unwrap();
+        let answer = crate::test_support::TestHost::new().host.send_read_only(&request).unwrap();
         assert_eq!(server.join().unwrap().len(), answers.len(), "each is answered once");
         answer.status
     };

@@ -130,7 +130,7 @@ impl TlsConnector {
 ///
 /// # Errors
 /// Fails if a certificate or key cannot be read, the name is invalid, or the server is not trusted.
-pub fn secured<S: Read + Write>(
+pub fn tls_handshake<S: Read + Write>(
     request: &Request,
     server: &str,
     sock: S,

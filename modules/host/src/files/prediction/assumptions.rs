@@ -57,7 +57,7 @@ impl Host {
 
     /// In a plan, records that the change in `description` is applied to the unknown contents of a
     /// directory, if an earlier task may populate it and the module is running on assumptions
-    /// ([`Host::guess`]).
+    /// ([`Host::with_assumption`]).
     ///
     /// # Errors
     /// Fails on an I/O error.
@@ -125,7 +125,7 @@ impl Host {
     /// In a plan, runs `work` with an assumption about paths that earlier tasks may create, instead
     /// of failing as unknown. `assumption` selects whether they are assumed to exist. Discards
     /// previously recorded changes, and rolls the overlay back if `work` fails.
-    pub fn guess<T>(
+    pub fn with_assumption<T>(
         &mut self,
         assumption: Assumption,
         work: impl FnOnce(&mut Host) -> Result<T, ModuleError>,
@@ -155,15 +155,15 @@ impl Host {
         result
     }
 
-    /// Returns true if the module runs under `guess`, and so makes assumptions about what earlier
-    /// tasks may create instead of failing as unknown.
+    /// Returns true if the module runs under `with_assumption`, and so makes assumptions about what
+    /// earlier tasks may create instead of failing as unknown.
     pub fn is_guessing(&self) -> bool {
         self.guesses.is_some()
     }
 
-    /// While a plan runs the module on assumptions ([`Host::guess`]), treats everything that the
-    /// module queries from now on as missing. The program or server that would answer is not
-    /// installed yet, and may come with resources of its own.
+    /// While a plan runs the module on assumptions ([`Host::with_assumption`]), treats everything
+    /// that the module queries from now on as missing. The program or server that would answer is
+    /// not installed yet, and may come with resources of its own.
     pub fn assume_nothing_exists(&mut self) {
         let creator = self.pending_prerequisite().unwrap_or_else(|| "an earlier task".to_owned());
         if let Some(guesses) = &mut self.guesses {
@@ -188,8 +188,8 @@ impl Host {
     }
 
     /// Returns how many assumptions this module run has made about uncertain things, or `None` if
-    /// it may not make any (see [`Host::guess`]).
-    pub fn taken(&self) -> Option<usize> {
+    /// it may not make any (see [`Host::with_assumption`]).
+    pub fn assumption_count(&self) -> Option<usize> {
         self.guesses.as_ref().map(|guesses| guesses.assumption_count)
     }
 
@@ -202,16 +202,16 @@ impl Host {
             .filter(|_| !self.live)
     }
 
-    /// While a plan runs the module on assumptions ([`Host::guess`]), switches to assuming that a
-    /// path which earlier tasks may create is a file with partly known content.
+    /// While a plan runs the module on assumptions ([`Host::with_assumption`]), switches to
+    /// assuming that a path which earlier tasks may create is a file with partly known content.
     pub fn assume_file_exists(&mut self) {
         if let Some(guesses) = &mut self.guesses {
             guesses.assumption = Assumption::There;
         }
     }
 
-    /// While a plan runs the module on assumptions ([`Host::guess`]), assumes that `path` is a
-    /// directory if earlier tasks may create it.
+    /// While a plan runs the module on assumptions ([`Host::with_assumption`]), assumes that `path`
+    /// is a directory if earlier tasks may create it.
     pub fn assume_directory(&mut self, path: &Path) {
         let at = self.files().followed(path).unwrap_or_else(|_| path.to_path_buf());
         if let Some(guesses) = &mut self.guesses {
@@ -219,8 +219,9 @@ impl Host {
         }
     }
 
-    /// While a plan runs the module on assumptions ([`Host::guess`]), sets a description of the
-    /// edit, which the plan shows if it does not know enough of the file's content for a diff.
+    /// While a plan runs the module on assumptions ([`Host::with_assumption`]), sets a description
+    /// of the edit, which the plan shows if it does not know enough of the file's content for a
+    /// diff.
     pub fn describe_edit(&mut self, describe: impl FnOnce() -> String) {
         if let Some(guesses) = &mut self.guesses {
             guesses.edit_description = Some(describe());

@@ -31,7 +31,7 @@ impl Files<'_> {
     /// or `None`, depending on this run's `Assumption`.
     ///
     /// # Errors
-    /// Returns `ModuleError::Unknown` if the module is not running under `Host::guess`.
+    /// Returns `ModuleError::Unknown` if the module is not running under `Host::with_assumption`.
     pub(in crate::files) fn assumed_stat(
         &mut self,
         at: &Path,
@@ -123,7 +123,7 @@ impl Files<'_> {
     ///
     /// # Errors
     /// Returns `ModuleError::Unknown` if the content is uncertain and the module is not running
-    /// under `Host::guess`.
+    /// under `Host::with_assumption`.
     pub(in crate::files) fn known_partial_content(
         &mut self,
         at: &Path,

@@ -176,7 +176,7 @@ mod tests {
             "test -e /x &> /dev/null",
             "echo wrong >&2",
         ] {
-            assert!(left(line).is_nothing(), "{line}: {:?}", left(line));
+            assert!(left(line).creates_nothing(), "{line}: {:?}", left(line));
         }
     }
 

@@ -140,7 +140,7 @@ fn unvault_filter(value: &Value, call: &Call) -> Result<Value, Error> {
         return Ok(value.clone());
     }
     let plaintext =
-        Vault::new(vec![secret]).text(text, &Place::nowhere("unvault")).map_err(|e| {
+        Vault::new(vec![secret]).text(text, &Place::synthetic("unvault")).map_err(|e| {
             let details =
                 e.notes.iter().fold(e.summary.clone(), |all, note| format!("{all}: {note}"));
             template_error(format!("Unable to decrypt: {details}"))

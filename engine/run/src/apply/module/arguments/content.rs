@@ -103,7 +103,7 @@ pub(crate) fn prepare(
             .filter(|_| name == "copy" && !scope.hidden);
         add_redacted_content(
             &mut args,
-            node.and_then(|(_, node)| ctx.run.templates.sketch(node, &scope.shared())),
+            node.and_then(|(_, node)| ctx.run.templates.render_partial(node, &scope.shared())),
         );
     }
     Ok(ModuleCall::Ready { module: name.to_string(), args })
@@ -458,7 +458,7 @@ pub(crate) fn render(
         && !scope.hidden
         && !text.is_secret();
     let partial_text = if may_render_partially {
-        ctx.run.templates.sketch_file(&text, &options, &scope.shared())
+        ctx.run.templates.render_file_partial(&text, &options, &scope.shared())
     } else {
         None
     };

@@ -48,7 +48,7 @@ fn refers_to_package(name: &str, package: &str) -> bool {
     };
     // apt also accepts patterns.
     let is_pattern = name.contains('*')
-        && Named { kind: String::new(), name: name.to_owned() }.is_called(package);
+        && Named { kind: String::new(), name: name.to_owned() }.matches_name(package);
     is_pattern || name.strip_prefix(package).is_some_and(is_valid_suffix)
 }
 

@@ -128,6 +128,9 @@ impl Run {
     /// Inspects a host's ledgers, and records the former names whose entries a complete run takes
     /// over. If no name can be taken over, only sends the queries and returns the pending
     /// responses.
+    ///
+    /// A former name is the name that the host or project had in a ledger before it was renamed. A
+    /// run is complete if all of the project's tasks for the host ran.
     async fn inspect_host_ledgers(&self, host: &str) -> Option<Vec<PendingResponse>> {
         let report = self
             .run_report(host)

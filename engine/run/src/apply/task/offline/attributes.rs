@@ -122,7 +122,7 @@ fn render_partially(
     let action = &ctx.task.action;
     let named_node = action.args.iter().find(|(key, _)| key == name).map(|(_, node)| node);
     let node = action.free_form.as_ref().filter(|_| name == "_raw_params").or(named_node)?;
-    let text = ctx.run.templates.sketch(node, &scope.shared())?;
+    let text = ctx.run.templates.render_partial(node, &scope.shared())?;
     // A password argument is secret by its name, even if it is rendered from public values.
     let is_hidden = !value.has_secret() || text.contains(REDACTED);
     let is_scalar = value.as_list().is_none() && value.as_map().is_none();

@@ -8,7 +8,7 @@ use contract::arguments;
 use host::Host;
 use host::files::content::large_content::LargeContent;
 use host::files::{Content, FileKind, Stat, shown_path};
-use host::system::mount_table::is_one;
+use host::system::mount_table::is_same_file;
 use protocol::choices;
 use protocol::outcome::{Failure, ModuleError, Outcome};
 use protocol::value::Value;
@@ -298,7 +298,7 @@ impl Sources {
             }
             // The same directory can be visible at several paths.
             if dest.starts_with(&resolved_target)
-                || is_dir && dest.ancestors().any(|ancestor| is_one(ancestor, &resolved_target))
+                || is_dir && dest.ancestors().any(|ancestor| is_same_file(ancestor, &resolved_target))
             {
                 let message = format!(
                     "the archive {} would be inside {}, which `remove` deletes",
