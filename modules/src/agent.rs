@@ -182,8 +182,12 @@ fn serve_modules(
         (to_main.clone(), Arc::clone(&children), Arc::new(AtomicBool::new(is_held)));
     let reader_run_stopped = Arc::clone(&run_stopped);
     thread::spawn(move || {
-        let result =
-            receive(input, (&to_runner, &to_blobs, &reader_events), &mut download, &reader_run_stopped);
+        let result = receive(
+            input,
+            (&to_runner, &to_blobs, &reader_events),
+            &mut download,
+            &reader_run_stopped,
+        );
         if let Err(error) = result {
             reader_children.end();
             // The main thread may already have returned for the same reason.

@@ -262,8 +262,10 @@ impl Api {
             }));
             Some(json["next_link"].as_str().or_else(|| json["next"].as_str()).map(str::to_owned))
         })?;
-        let newest =
-            tags.iter().max_by_key(|(tag, _)| version::tag_sort_key(tag)).map(|(tag, _)| tag.clone());
+        let newest = tags
+            .iter()
+            .max_by_key(|(tag, _)| version::tag_sort_key(tag))
+            .map(|(tag, _)| tag.clone());
         let branch =
             role["github_branch"].as_str().filter(|branch| !branch.is_empty()).unwrap_or("master");
         let version =

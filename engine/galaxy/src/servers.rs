@@ -1,7 +1,9 @@
 //! Galaxy server configuration, from `ansible.cfg`, the environment and options, and HTTP requests
 //! to those servers.
 
-use host::clients::http::{self, HttpError, Request, Response, may_forward_credentials, without_password};
+use host::clients::http::{
+    self, HttpError, Request, Response, may_forward_credentials, without_password,
+};
 use language::diagnostic::{Diagnostic, Kind, Result};
 use language::locks::lock;
 use serde_json::Value as Json;

@@ -34,8 +34,8 @@ pub(crate) mod files_trust {
 }
 
 pub(crate) mod template {
-    pub use crate::template::speculatively as guessing;
     pub use crate::template::sole_expression as lone;
+    pub use crate::template::speculatively as guessing;
 }
 
 pub(crate) mod printable_markup_markdown {

@@ -29,7 +29,7 @@ pub use crate::yaml::{to_folded_yaml, to_indented_yaml, to_yaml};
 use environment::Environments;
 pub use plugins::missing;
 use protocol::value::Value;
-pub use rendering::condition::{Condition, sole_expression, reads_variables};
+pub use rendering::condition::{Condition, reads_variables, sole_expression};
 pub use rendering::memory::Allocator;
 use rendering::{condition, evaluate, files, gaps, plugins as user_plugins, variables};
 use scope::cache::{FileKey, NodeKey, RenderCache};

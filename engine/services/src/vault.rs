@@ -180,7 +180,9 @@ fn redirect_target(url: &str, response: &Response) -> Result<Option<String>> {
     };
     let target = http::joined(url, &location);
     let has_tls = |url: &str| url.to_ascii_lowercase().starts_with("https://");
-    if http::may_forward_credentials(url, &target) || status == 307 && (has_tls(&target) || !has_tls(url)) {
+    if http::may_forward_credentials(url, &target)
+        || status == 307 && (has_tls(&target) || !has_tls(url))
+    {
         return Ok(Some(target));
     }
     let failure = Failure::new(format!(

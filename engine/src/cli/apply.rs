@@ -643,7 +643,8 @@ fn final_summary(run: &Run, live: &Live) -> String {
     let counts: Vec<_> =
         run.progress.counts().into_iter().map(|(host, counts, _)| (host, counts)).collect();
     // With `--target`, the tasks that were not selected are not unfinished work.
-    let unfinished = if run.settings.aims.is_empty() { run.progress.unfinished_hosts() } else { Vec::new() };
+    let unfinished =
+        if run.settings.aims.is_empty() { run.progress.unfinished_hosts() } else { Vec::new() };
     let unfinished = resume_hint::render(&unfinished, Paint::stderr());
     let hint_text = match counts.iter().any(|(_, counts)| counts.failed > 0) {
         _ if unfinished.is_empty() => "",

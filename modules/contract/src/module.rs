@@ -49,8 +49,10 @@ impl Module {
         match attempt(host) {
             // The previous state is unknown, but the final state is known, so the plan can show it.
             Err(ModuleError::Unknown(why)) => {
-                let guessed =
-                    self.foresight.guess().and_then(|strategy| host.with_assumption(strategy, &attempt).ok());
+                let guessed = self
+                    .foresight
+                    .guess()
+                    .and_then(|strategy| host.with_assumption(strategy, &attempt).ok());
                 guessed.ok_or(ModuleError::Unknown(why))
             }
             // A read-only module may wait a long time for an unresponsive host, so do not run it twice.

@@ -84,14 +84,14 @@ pub(crate) mod rollback {
 }
 
 pub(crate) mod rollback_access {
+    pub use crate::rollback::access::expect_heartbeats as expect;
     pub use crate::rollback::access::handle_lost_session as left;
+    pub use crate::rollback::access::may_affect_logins as may_decide;
     pub use crate::rollback::access::open_ssh_port as let_in;
     pub use crate::rollback::access::predicted_lockout as would_shut;
     pub use crate::rollback::access::record_heartbeat as hear;
     pub use crate::rollback::access::roll_back as put_back;
     pub use crate::rollback::access::settle_earlier_rollbacks as come_in;
-    pub use crate::rollback::access::may_affect_logins as may_decide;
-    pub use crate::rollback::access::expect_heartbeats as expect;
 }
 
 pub(crate) mod state_files_applied_plans {

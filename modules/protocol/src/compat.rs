@@ -6,10 +6,10 @@
 mod methods;
 
 pub(crate) mod messages {
-    pub use crate::messages::encode_with_capacity as encode_with_room;
     pub use crate::messages::LOCK_HEARTBEAT_INTERVAL as BEAT;
     pub use crate::messages::MAX_BATCHED_BLOB_BYTES as SMALL;
     pub use crate::messages::MAX_CONTENT_CHUNK_BYTES as PIECE;
+    pub use crate::messages::encode_with_capacity as encode_with_room;
     pub use crate::messages::{
         LockAnswer as Claimed, PendingHandler as Owed, QueuePosition as Turn,
         RetainedResource as Kept, RollbackState as Guarded, RollbackTimer as Guard,

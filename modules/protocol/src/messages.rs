@@ -13,8 +13,8 @@ use crate::value::Map;
 use base64::Engine;
 use base64::engine::general_purpose::URL_SAFE_NO_PAD;
 pub use frames::{
-    FRAME_LIMIT, MAX_CONTENT_CHUNK_BYTES, compressed, decode, encode, encode_with_capacity, read_frame,
-    write_frame,
+    FRAME_LIMIT, MAX_CONTENT_CHUNK_BYTES, compressed, decode, encode, encode_with_capacity,
+    read_frame, write_frame,
 };
 pub use request::{QueuePosition, Request, ReviewedPackages, RollbackTimer, Step, Undo};
 use serde::{Deserialize, Serialize};

@@ -160,7 +160,8 @@ fn run_or_resume(
         find(&request.module).is_some_and(|module| module.foresight == Foresight::Reads);
     // A change that was started before the interruption may be complete by now, but must still be
     // reported as a change.
-    let had_begun = step.resumes && earlier.is_none() && log.steps.was_interrupted_mid_change(&step);
+    let had_begun =
+        step.resumes && earlier.is_none() && log.steps.was_interrupted_mid_change(&step);
     let earlier = if had_begun {
         Some(Earlier { finished: false, changed: true, stands: false })
     } else {
@@ -358,7 +359,12 @@ fn execute_request(
     response.changes = host.finish();
     if host.is_refused_probe() {
         // Nothing has changed, and the request will be sent again in its turn.
-        drop((host.finish_lockout_tracking(), host.take_warnings(), host.take_declared(), host.take_tracked()));
+        drop((
+            host.finish_lockout_tracking(),
+            host.take_warnings(),
+            host.take_declared(),
+            host.take_tracked(),
+        ));
         return (
             Response { id, status: Status::Refused, ..Response::default() },
             StepTraces::default(),

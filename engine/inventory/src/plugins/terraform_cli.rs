@@ -82,8 +82,9 @@ fn program(reason: &str, options: &Options<'_>) -> Result<PathBuf> {
             .find(|path| path.is_file())
     };
     names.iter().find_map(locate).and_then(|path| std::path::absolute(path).ok()).ok_or_else(|| {
-        let failure = Failure::new(format!("{reason} requires Terraform or OpenTofu, but neither was found"))
-            .note(format!("looked for `{}`", names.join("` and `")));
+        let failure =
+            Failure::new(format!("{reason} requires Terraform or OpenTofu, but neither was found"))
+                .note(format!("looked for `{}`", names.join("` and `")));
         options.service_error(failure.hint("install one of them, or set `binary_path`"))
     })
 }

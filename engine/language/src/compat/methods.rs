@@ -1,13 +1,13 @@
 //! Methods under the names that released versions had. Do not use them here.
 
-use crate::source::Source;
-use crate::template::{Kind, NoTruthValue, Scope, Templates};
-use crate::vault::Redaction;
-use crate::yaml::Node;
 use crate::diagnostic::{Diagnostic, Result};
 use crate::plugins::callbacks::{CallbackOutput, Callbacks};
 use crate::source::Place;
+use crate::source::Source;
+use crate::template::{Kind, NoTruthValue, Scope, Templates};
+use crate::vault::Redaction;
 use crate::vault::{Secret, Vault};
+use crate::yaml::Node;
 use serde_json::{Map, Value as Json};
 use std::sync::Arc;
 

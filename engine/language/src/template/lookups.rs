@@ -338,8 +338,9 @@ fn render_defined_terms(items: &[Node], frame: &Arc<Frame>) -> Result<Vec<Value>
     use super::values::lazy_value::LazyValue;
     let slots = items.iter().map(|item| frame::lazy_node(item, frame).resolve(None)).collect();
     let lazy_list = JinjaValue::from_object(List::new(slots));
-    let place =
-        items.first().map_or_else(|| crate::source::Place::synthetic("terms"), |i| i.place().clone());
+    let place = items
+        .first()
+        .map_or_else(|| crate::source::Place::synthetic("terms"), |i| i.place().clone());
     let defined = evaluate::compute_as_data(&place, frame, || {
         let defined = frame
             .run(|| convert::to_data_skipping_undefined(&lazy_list))

@@ -48,11 +48,17 @@ fn decrypts_ansible_vault_output() {
     // A password given for another vault ID also decrypts it.
     assert!(Vault::new(vec![secret("x", "anders")]).open(PROD, &nowhere()).is_ok());
     assert!(
-        Vault::new(vec![secret("x", "anders")]).with_vault_id_match(true).open(PROD, &nowhere()).is_err(),
+        Vault::new(vec![secret("x", "anders")])
+            .with_vault_id_match(true)
+            .open(PROD, &nowhere())
+            .is_err(),
         "another id's"
     );
     assert!(
-        Vault::new(vec![secret("prod", "anders")]).with_vault_id_match(true).open(PROD, &nowhere()).is_ok()
+        Vault::new(vec![secret("prod", "anders")])
+            .with_vault_id_match(true)
+            .open(PROD, &nowhere())
+            .is_ok()
     );
 }
 

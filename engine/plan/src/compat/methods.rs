@@ -1,8 +1,8 @@
 //! Methods under the names that released versions had. Do not use them here.
 
 use crate::Plan;
-use crate::saved::Saved;
 use crate::record::Recorder;
+use crate::saved::Saved;
 use crate::{PlannedChange, PlannedField, Row};
 use language::diagnostic::Diagnostic;
 

@@ -13,7 +13,7 @@ use fit::Section;
 use plan::{Plan, PlannedChange, PlannedTask, Row};
 use protocol::change::Action;
 use std::fmt::Write;
-use terminal::legible::markdown::{code, fenced, within_html, escape_inline};
+use terminal::legible::markdown::{code, escape_inline, fenced, within_html};
 
 /// The first line of every rendered plan, used to find and replace an earlier comment.
 pub const MARKER: &str = "<!-- engine plan -->";
@@ -179,7 +179,12 @@ fn render_task(
     let reason = row.reason.as_deref().unwrap_or_default();
     if row.failed || row.is_tolerated_failure() && !reason.is_empty() {
         let status_label = if row.failed { "failed" } else { "failed, and the playbook continues" };
-        let _ = write!(out, "- **{status_label}** {}\n{}", escape_inline(&task.module), fenced("", reason));
+        let _ = write!(
+            out,
+            "- **{status_label}** {}\n{}",
+            escape_inline(&task.module),
+            fenced("", reason)
+        );
     }
     if row.failed {
         return vec![out];
@@ -273,8 +278,10 @@ fn write_resource(
     let script = script.unwrap_or_default();
     let short = if short.is_empty() { String::new() } else { format!(": {}", short.join(", ")) };
     let caveat = change.uncertainty_note().map(|caveat| format!(" ({caveat})")).unwrap_or_default();
-    let note =
-        outline.footnote_mark(change).map(|note| format!(" {}", escape_inline(&note))).unwrap_or_default();
+    let note = outline
+        .footnote_mark(change)
+        .map(|note| format!(" {}", escape_inline(&note)))
+        .unwrap_or_default();
     let _ = write!(
         out,
         "- {}{}{name}{caveat}{note}{short}{suffix}\n{script}{diffs}{long}",

@@ -52,8 +52,11 @@ pub fn markdown(entries: &[Unreported], host_count: usize, max_bytes: usize) -> 
     let mut list = String::new();
     for (listed, entry) in entries.iter().enumerate() {
         let (sign, action, task) = describe_entry(entry, host_count);
-        let line =
-            format!("- {}: {}\n", code(&format!("{sign} {}", action.trim_end())), escape_inline(&task));
+        let line = format!(
+            "- {}: {}\n",
+            code(&format!("{sign} {}", action.trim_end())),
+            escape_inline(&task)
+        );
         if list.len() + line.len() > max_bytes {
             let _ = writeln!(list, "- … and {} more", entries.len() - listed);
             break;

@@ -104,8 +104,10 @@ fn with_placeholders_for(
             *value = GAP.into();
             continue;
         }
-        let text =
-            ctx.run.templates.render_partial(subject::unrendered_argument(ctx, name)?, &scope.shared())?;
+        let text = ctx
+            .run
+            .templates
+            .render_partial(subject::unrendered_argument(ctx, name)?, &scope.shared())?;
         secret |= value.has_secret() || text.contains(REDACTED);
         *value = text.into();
     }

@@ -107,15 +107,14 @@ fn recorded_json_to_value(json: &Json, query: &str, path: &str) -> Value {
                 Identity::of_input(&description, [query, path].concat().as_bytes()).label(),
             )
         }
-        Json::Array(items) => Value::list(
-            items
-                .iter()
-                .enumerate()
-                .map(|(index, item)| recorded_json_to_value(item, query, &format!("{path}.{index}"))),
-        ),
-        Json::Object(entries) => Value::map(
-            entries.iter().map(|(key, item)| (key, recorded_json_to_value(item, query, &format!("{path}.{key}")))),
-        ),
+        Json::Array(items) => {
+            Value::list(items.iter().enumerate().map(|(index, item)| {
+                recorded_json_to_value(item, query, &format!("{path}.{index}"))
+            }))
+        }
+        Json::Object(entries) => Value::map(entries.iter().map(|(key, item)| {
+            (key, recorded_json_to_value(item, query, &format!("{path}.{key}")))
+        })),
         scalar => Value::from_json(scalar),
     }
 }

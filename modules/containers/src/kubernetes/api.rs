@@ -158,7 +158,8 @@ impl Api {
         host: &mut Host,
     ) -> Result<Option<Kind>, ModuleError> {
         if !self.kinds.contains_key(api_version) {
-            let answer = host.send_read_only(&self.request("GET", &api_version_path(api_version)))?;
+            let answer =
+                host.send_read_only(&self.request("GET", &api_version_path(api_version)))?;
             let list = match answer.status {
                 Some(404) => Json::Null,
                 _ => require(answer, &format!("cannot list the resource kinds of {api_version}"))?,

@@ -1,9 +1,6 @@
 //! Methods under the names that released versions had. Do not use them here.
 
 use crate::Assumption;
-use crate::processes::effects::CommandEffects;
-use crate::state_files::journal_files::Beginning;
-use protocol::messages::RollbackTimer;
 use crate::clients::docker::{Answer, Call, Engine};
 use crate::clients::http::{Request, Response};
 use crate::files::symlink_safety::ForeignLink;
@@ -14,12 +11,15 @@ use crate::overlay::Overlay;
 use crate::overlay::makers::{HostObject, PossibleEffects};
 use crate::packages::Packages;
 use crate::processes::background::Job;
+use crate::processes::effects::CommandEffects;
 use crate::processes::prompts::{Dialogue, Ended};
 use crate::services::systemd::{Unit, Units};
+use crate::state_files::journal_files::Beginning;
 use crate::system::mounts::{Line, Mounts};
 use crate::{Command, Host};
 use protocol::change::Change;
 use protocol::listing::Listing;
+use protocol::messages::RollbackTimer;
 use protocol::messages::Step;
 use protocol::outcome::{Failure, ModuleError};
 use protocol::value::{Map, Value};

@@ -410,7 +410,10 @@ mod tests {
                 && may_affect_logins("echo x >>/etc/ssh/sshd_config")
                 && may_affect_logins("ufw enable")
         );
-        assert!(!may_affect_logins("cat /etc/sudoers") && !may_affect_logins("apt-get install -y python3"));
+        assert!(
+            !may_affect_logins("cat /etc/sudoers")
+                && !may_affect_logins("apt-get install -y python3")
+        );
         let on = change(Action::Update, "chain", "iptables -t filter INPUT")
             .field("policy", "ACCEPT", "DROP");
         assert_eq!(enabled_firewall(&on), Some(Backend::Iptables));

@@ -1,10 +1,10 @@
 //! Methods under the names that released versions had. Do not use them here.
 
+use crate::change::Change;
 use crate::change::Named;
+use crate::ledger::Resource;
 use crate::ledger::{Known, Ledger, Run, Seen, Task};
 use crate::listing::{Entries, Listing};
-use crate::change::Change;
-use crate::ledger::Resource;
 use crate::outcome::ModuleError;
 use crate::value::Value;
 

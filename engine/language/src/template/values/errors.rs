@@ -352,10 +352,11 @@ fn no_attribute_message(kind: &str, key: &str) -> String {
 fn type_of(expression: &str, frame: &Frame) -> Option<String> {
     let frame = frame.with_empty_cache()?;
     let template = format!("{{{{ ({expression}) | type_debug }}}}");
-    let found =
-        taint::run_isolated(|| frame.engine().evaluate(&template, &Place::synthetic("type"), &frame))
-            .0
-            .ok()?;
+    let found = taint::run_isolated(|| {
+        frame.engine().evaluate(&template, &Place::synthetic("type"), &frame)
+    })
+    .0
+    .ok()?;
     found.as_str().filter(|t| *t != "Undefined").map(str::to_owned)
 }
 

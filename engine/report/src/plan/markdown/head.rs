@@ -8,7 +8,7 @@ use crate::plan::text::abbreviated_names;
 use crate::plan::{leftovers, rolling_update};
 use plan::rules::Verdict;
 use std::fmt::Write;
-use terminal::legible::markdown::{code, fenced, within_html, escape_inline};
+use terminal::legible::markdown::{code, escape_inline, fenced, within_html};
 
 /// The maximum number of waves listed per play.
 const MAX_LISTED_WAVES: usize = 20;
@@ -172,7 +172,11 @@ fn notes(overview: &Overview<'_>, outline: &Outline<'_>) -> Vec<String> {
         notes.push(format!("\n{certainty_summary}\n\n{}", causes.concat()));
     }
     for rollout in rolling_update::find_rollouts(plan) {
-        let mut note = format!("\n**{}**. {}\n\n", escape_inline(&rollout.title()), escape_inline(&rollout.rule));
+        let mut note = format!(
+            "\n**{}**. {}\n\n",
+            escape_inline(&rollout.title()),
+            escape_inline(&rollout.rule)
+        );
         for (number, hosts) in rollout.waves.iter().take(MAX_LISTED_WAVES).enumerate() {
             let _ = writeln!(note, "{}. {}", number + 1, escape_inline(&clip(hosts)));
         }

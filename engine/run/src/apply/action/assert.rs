@@ -69,7 +69,8 @@ pub(crate) fn assert(ctx: &TaskContext<'_>, scope: &HostScope) -> Result<ActionR
         }
     }
     let mut returns = quiet;
-    let is_template = |node: &Node| node.as_str().is_some_and(|text| sole_expression(text).is_some());
+    let is_template =
+        |node: &Node| node.as_str().is_some_and(|text| sole_expression(text).is_some());
     if conditions.iter().any(is_template) {
         // Playbooks match on Ansible's exact wording.
         let msg = "Conditionals should not be surrounded by templating delimiters such as {{ }} or {% %}.";
@@ -98,7 +99,9 @@ fn conditions(ctx: &TaskContext<'_>, that: &Node, scope: &HostScope) -> Result<V
     if let Some(items) = that.as_list() {
         return Ok(items.iter().map(as_condition).collect());
     }
-    let Some(name) = that.as_str().and_then(sole_expression) else { return Ok(vec![as_condition(that)]) };
+    let Some(name) = that.as_str().and_then(sole_expression) else {
+        return Ok(vec![as_condition(that)]);
+    };
     if let Some(Binding::Source(node)) = scope.lookup(name) {
         return Ok(node
             .as_list()

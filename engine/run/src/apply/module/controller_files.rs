@@ -46,8 +46,8 @@ impl CommandWords {
             return None;
         }
         let is_command = playbook::controller_actions::traits(module).runs_command;
-        let may_write_files =
-            !is_command || !host::processes::effects::predict_for_task(module, args).creates_nothing();
+        let may_write_files = !is_command
+            || !host::processes::effects::predict_for_task(module, args).creates_nothing();
         may_write_files.then(|| CommandWords(Value::from(args.clone()).to_json().to_string()))
     }
 }
@@ -92,14 +92,16 @@ pub(crate) async fn record_planned_changes(
                 Some(content) => planned::file(path, content, secret),
                 None => planned::mark_content_unknown(path, &origin),
             },
-            _ if may_create_files(change) => command_words
-                .iter()
-                .for_each(|command_words| planned::record_possible_writer(&origin, &command_words.0)),
+            _ if may_create_files(change) => command_words.iter().for_each(|command_words| {
+                planned::record_possible_writer(&origin, &command_words.0)
+            }),
             _ => {}
         }
     }
     if matches!(response.status, Status::Unknown(_)) {
-        command_words.iter().for_each(|command_words| planned::record_possible_writer(&origin, &command_words.0));
+        command_words
+            .iter()
+            .for_each(|command_words| planned::record_possible_writer(&origin, &command_words.0));
     }
 }
 

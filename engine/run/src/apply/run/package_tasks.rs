@@ -121,7 +121,8 @@ impl PackageTasks {
             let scope = HostScope::of_host(fleet, host)
                 .in_play(group.play.clone())
                 .in_context(step.context.clone());
-            speculatively(|| PackagePredictor { templates, step }.packages(&scope)).unwrap_or_default()
+            speculatively(|| PackagePredictor { templates, step }.packages(&scope))
+                .unwrap_or_default()
         });
         let mut seen = HashSet::new();
         names

@@ -347,8 +347,9 @@ fn pretty_json(json: &Json, indent: u64) -> Result<String, ModuleError> {
     let mut out = Vec::new();
     let formatter = serde_json::ser::PrettyFormatter::with_indent(spaces.as_bytes());
     let mut serializer = serde_json::Serializer::with_formatter(&mut out, formatter);
-    serde::Serialize::serialize(json, &mut serializer)
-        .map_err(|e| ModuleError::failed(format!("cannot serialise the genesis file as JSON: {e}")))?;
+    serde::Serialize::serialize(json, &mut serializer).map_err(|e| {
+        ModuleError::failed(format!("cannot serialise the genesis file as JSON: {e}"))
+    })?;
     String::from_utf8(out)
         .map_err(|e| ModuleError::failed(format!("cannot serialise the genesis file as JSON: {e}")))
 }

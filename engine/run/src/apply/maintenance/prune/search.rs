@@ -48,8 +48,10 @@ impl Run {
         }
         self.search_ledgers(host, &report, warnings).await.unwrap_or_else(|error| {
             let has_failed = error.kind == Kind::Failed;
-            self.progress
-                .remove_from_play(host, if has_failed { HostExit::Failed } else { HostExit::Unreachable });
+            self.progress.remove_from_play(
+                host,
+                if has_failed { HostExit::Failed } else { HostExit::Unreachable },
+            );
             self.progress.count(host, |counts| {
                 if has_failed { counts.failed += 1 } else { counts.unreachable += 1 }
             });

@@ -196,7 +196,8 @@ fn candidate_directories(
     kind: &str,
     name_node: Option<&Node>,
 ) -> Vec<PathBuf> {
-    let partial_name = name_node.and_then(|node| ctx.run.templates.render_partial(node, &scope.shared()));
+    let partial_name =
+        name_node.and_then(|node| ctx.run.templates.render_partial(node, &scope.shared()));
     let known_prefix =
         partial_name.as_deref().and_then(|name| name.split(GAP).next()?.rsplit_once('/'));
     let search_path = scope.search_path(kind).into_iter();

@@ -298,7 +298,8 @@ impl Sources {
             }
             // The same directory can be visible at several paths.
             if dest.starts_with(&resolved_target)
-                || is_dir && dest.ancestors().any(|ancestor| is_same_file(ancestor, &resolved_target))
+                || is_dir
+                    && dest.ancestors().any(|ancestor| is_same_file(ancestor, &resolved_target))
             {
                 let message = format!(
                     "the archive {} would be inside {}, which `remove` deletes",
