@@ -55,8 +55,12 @@ fn package_managers_outlive_the_session_and_the_service_that_began_them() {
         apply.stdin(Stdio::null()).stdout(Stdio::null()).stderr(Stdio::null()).spawn().unwrap();
     wait(&hosts, "srv/begun");
     hosts.sh(0, "loginctl terminate-user ubuntu");
-    apply.wait().unwrap();
+    // A connection to the bus is not part of the session, so that run lasts until its agent exits.
+    if !hosts.are_outbound() {
+        apply.wait().unwrap();
+    }
     assert!(!hosts.root(0).join("srv/done").exists(), "the package manager is still running");
+    assert_eq!(apply.wait().unwrap().code(), Some(4));
     Program::engine(
         ["apply", "--yes", "--resume", "-i", "hosts.yaml"],
         folder.path(),
