@@ -360,7 +360,7 @@ fn google_secrets() {
     assert_eq!(host(&found, "a")["secret_id"], "1", "{words}");
     let (_, words) = inventory("a.vultr.yml", &text("none"), &around);
     assert!(
-        words.contains("Google Secret Manager refuses") && words.contains("Secret not found."),
+        words.contains("Google Secret Manager rejected") && words.contains("Secret not found."),
         "{words}"
     );
     assert!(asked.lock().unwrap().len() >= 3);

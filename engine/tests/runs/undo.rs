@@ -138,7 +138,7 @@ fn a_directory_that_has_become_a_link_is_not_followed() {
     project.run(0, APPLY);
     std::fs::remove_dir(project.path("a/own")).unwrap();
     std::os::unix::fs::symlink("../b", project.path("a/own")).unwrap();
-    assert!(project.run(2, UNDO).contains("has become a link"));
+    assert!(project.run(2, UNDO).contains("has become a symlink"));
     assert!(!project.path("b/file").exists());
 }
 

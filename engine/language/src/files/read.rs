@@ -150,7 +150,7 @@ mod tests {
         let error = Source::read(at("site.yml")).unwrap_err();
         assert!(error.summary.ends_with("does not exist"), "{}", error.summary);
         assert_eq!(error.hints, ["did you mean `site.yaml`?"]);
-        assert!(Source::read(at("no/site.yml")).unwrap_err().notes[0].contains("its folder"));
+        assert!(Source::read(at("no/site.yml")).unwrap_err().notes[0].contains("its directory"));
         assert!(
             Source::read(folder.path())
                 .unwrap_err()
