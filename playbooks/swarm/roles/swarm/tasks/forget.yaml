@@ -6,6 +6,9 @@
   docker_node:
     hostname: "{{ item.ID }}"
     role: worker
+  # Docker rejects the update if the swarm changes the node's status at the same moment.
+  retries: 3
+  delay: 1
   loop: "{{ swarm_ghosts }}"
   loop_control:
     label: "{{ item.Status.Addr }}"
