@@ -160,7 +160,7 @@ pub struct Host {
     pub owes: Vec<PendingHandler>,
     /// The journal entry to write before the first change.
     pub beginning: Option<state_files::journal_files::Beginning>,
-    /// This module run's assumptions about uncertain paths, if it is running under `guess`.
+    /// This module run's assumptions about uncertain paths, while in `with_assumption`.
     guesses: Option<Guesses>,
     memory: ScopedMemory,
     /// The packages requested by tasks that are queued behind this one.

@@ -35,6 +35,13 @@ use std::time::Duration;
 #[doc(hidden)]
 pub use crate::compat::rollback::*;
 
+// These names are stored on hosts and appear in the rollback's shell scripts, so they cannot change.
+const TIMERS_DIRECTORY: &str = "guards";
+const STEPS_FILE: &str = "puts.json";
+const SCRIPT_FILE: &str = "put-back";
+const STARTED_MARKER: &str = "begun";
+const FINISHED_MARKER: &str = "over";
+
 /// Extra seconds on the timer for making the change itself. The timer restarts once the change is
 /// made.
 const CHANGE_GRACE_SECS: u64 = 30;
@@ -46,7 +53,7 @@ const ROLLBACK_WAIT_TIMEOUT: Duration = Duration::from_secs(30);
 fn timer_directory(id: &str) -> Option<PathBuf> {
     let name: String =
         Sha256::digest(id).iter().take(8).map(|byte| format!("{byte:02x}")).collect();
-    Some(store::state_file_path("guards")?.join(name))
+    Some(store::state_file_path(TIMERS_DIRECTORY)?.join(name))
 }
 
 impl Host {
@@ -90,7 +97,7 @@ impl Host {
             ))
         };
         DirBuilder::new().recursive(true).mode(0o700).create(&directory).map_err(backup_error)?;
-        let list = directory.join("puts.json");
+        let list = directory.join(STEPS_FILE);
         let mut steps: Vec<RollbackStep> = store::read(&list).map_err(|why| {
             ModuleError::failed(format!("`revert_after` cannot back up the current state: {why}"))
         })?;
@@ -99,7 +106,7 @@ impl Host {
         }
         let write = || -> io::Result<PathBuf> {
             fs::write(&list, serde_json::to_vec(&steps)?)?;
-            fs::write(directory.join("put-back"), restore_commands::script(&steps, &directory))?;
+            fs::write(directory.join(SCRIPT_FILE), restore_commands::script(&steps, &directory))?;
             let token = directory.join(format!("armed-{}", steps.len()));
             File::create(&token)?.sync_all()?;
             start_countdown(&directory, &token, guard.seconds + CHANGE_GRACE_SECS)?;
@@ -218,7 +225,7 @@ fn timer_state(id: &str, disarm: bool) -> RollbackState {
     }
     // Only one process can remove a token, and that process decides the outcome.
     let removed_count = tokens.iter().filter(|token| fs::remove_file(token).is_ok()).count();
-    if !directory.join("begun").exists() && removed_count == tokens.len() {
+    if !directory.join(STARTED_MARKER).exists() && removed_count == tokens.len() {
         if directory.join(access::LOCKOUT_BACKUP_MARKER).exists() {
             // A login has just succeeded, so the backups are no longer needed.
             let _ = fs::remove_dir_all(&directory);
@@ -226,7 +233,8 @@ fn timer_state(id: &str, disarm: bool) -> RollbackState {
         return RollbackState::Disarmed;
     }
     let started_at = std::time::Instant::now();
-    while !directory.join("over").exists() && started_at.elapsed() < ROLLBACK_WAIT_TIMEOUT {
+    while !directory.join(FINISHED_MARKER).exists() && started_at.elapsed() < ROLLBACK_WAIT_TIMEOUT
+    {
         std::thread::sleep(Duration::from_millis(100));
     }
     // If this fails, the next run reports the rollback again.
@@ -236,7 +244,7 @@ fn timer_state(id: &str, disarm: bool) -> RollbackState {
 
 /// Lists the resources that the rollback in `directory` restores.
 fn restored_resources(directory: &Path) -> Vec<String> {
-    let steps: Result<Vec<RollbackStep>, String> = store::read(&directory.join("puts.json"));
+    let steps: Result<Vec<RollbackStep>, String> = store::read(&directory.join(STEPS_FILE));
     let mut names: Vec<String> = match steps {
         Ok(steps) => steps.into_iter().map(|step| step.what).collect(),
         Err(why) => vec![format!(
@@ -255,7 +263,7 @@ pub fn clean_up() {
     {
         let _ = fs::remove_file(last_rollback_file);
     }
-    let Some(timers_directory) = store::state_file_path("guards") else { return };
+    let Some(timers_directory) = store::state_file_path(TIMERS_DIRECTORY) else { return };
     for directory in
         fs::read_dir(&timers_directory).into_iter().flatten().flatten().map(|entry| entry.path())
     {
@@ -264,7 +272,7 @@ pub fn clean_up() {
         let names: Vec<String> = names.map(|name| name.to_string_lossy().into_owned()).collect();
         let busy = names.iter().any(|name| {
             name.starts_with("armed-")
-                || name == "begun" && !names.iter().any(|name| name == "over")
+                || name == STARTED_MARKER && !names.iter().any(|name| name == FINISHED_MARKER)
         });
         if !busy {
             // Leftovers are removed after the next run.

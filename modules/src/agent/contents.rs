@@ -122,7 +122,7 @@ impl Contents {
     }
 
     /// Returns content from the cache, first fetching it in a batch if it is the next small file of
-    /// the current listing. `None` if it has to be fetched separately.
+    /// the directory being copied. `None` if it has to be fetched separately.
     fn get_cached(&mut self, hash: &str) -> Result<Option<LargeContent>, ModuleError> {
         if !self.cache.contents.contains_key(hash) {
             self.receive_small(hash)?;

@@ -179,8 +179,9 @@ pub(crate) fn lookup_function(
         return Err(template_error("a lookup needs a name"));
     }
     let name = to_plain_data(&call.positional.remove(0))?.to_string();
-    let frame =
-        Frame::running().ok_or_else(|| template_error("a lookup needs a variable scope"))?;
+    let frame = Frame::running().ok_or_else(|| {
+        template_error("a lookup can only run while a template is being rendered")
+    })?;
     let wants_list = call.flag_or_none(usize::MAX, "wantlist")?.unwrap_or(wants_list);
     let errors = call.text(usize::MAX, "errors")?;
     // The `default` argument may itself be undefined.

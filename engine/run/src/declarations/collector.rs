@@ -89,7 +89,7 @@ impl Collector {
         lock(&self.state).recurring_handlers.contains(&(host.to_owned(), number))
     }
 
-    /// Returns the unit that `name` stands for on a host, if the snapshot says that it is an alias.
+    /// Returns the systemd unit of which `name` is an alias, according to the recorded host facts.
     pub(crate) fn aliased_unit(&self, host: &str, name: &str) -> Option<String> {
         self.snapshot.as_ref()?.aliased_unit(host, name).map(str::to_owned)
     }

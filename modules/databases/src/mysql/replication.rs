@@ -422,14 +422,14 @@ fn settings_to_send<'a>(
     let differs = |setting: &&Setting| {
         setting.differs(status)
             && !is_current_password(setting)
-            && !(is_running && setting.is_log_position())
+            && !(is_running && setting.is_log_position_or_password())
     };
     let changed: Vec<&Setting> = settings.iter().filter(differs).collect();
     let is_new =
         status.is_empty() || changed.iter().any(|setting| matches!(setting.name, "HOST" | "PORT"));
     // Send a log position in full, or the server would fill in the missing part. The server itself
     // rejects other attempts to move a running replica.
-    if is_new || is_running && settings.iter().all(Setting::is_log_position) {
+    if is_new || is_running && settings.iter().all(Setting::is_log_position_or_password) {
         return settings.iter().collect();
     }
     let position_changed = changed.iter().any(|setting| setting.name.contains("LOG"));
@@ -453,7 +453,7 @@ impl Setting {
 
     /// Returns true for a log position, which a running replica advances by itself, and for the
     /// password, which no status shows.
-    fn is_log_position(&self) -> bool {
+    fn is_log_position_or_password(&self) -> bool {
         self.column.is_none() || self.name.contains("LOG")
     }
 

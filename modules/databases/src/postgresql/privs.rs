@@ -331,7 +331,9 @@ impl PrivilegeTask<'_> {
                 names("g.rolname")
             ),
             Kind::DefaultPrivs => {
-                return Err(ModuleError::failed("default privileges are not objects"));
+                return Err(ModuleError::failed(
+                    "cannot list database objects for `type: default_privs`",
+                ));
             }
         })
     }

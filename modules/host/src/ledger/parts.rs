@@ -207,8 +207,8 @@ impl PartIndex {
         lines.join("\n").trim_end_matches('\n').to_owned()
     }
 
-    /// Returns the whole text with a part removed, or replaced by `text`. The replacement of a
-    /// missing part is appended.
+    /// Returns the whole text with a managed line, block or setting removed, or replaced by `text`.
+    /// If it is missing, the replacement is appended.
     pub(super) fn with_part(&self, ranges: &[Range<usize>], text: Option<&str>) -> String {
         let mut lines = self.lines.clone();
         for range in ranges.iter().rev() {

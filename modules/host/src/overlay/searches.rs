@@ -45,7 +45,7 @@ impl Host {
         cache_key: String,
         search: impl FnOnce(&mut Host) -> Result<Outcome, ModuleError>,
     ) -> Result<Outcome, ModuleError> {
-        // Under `guess`, the search has to run so that its assumptions are recorded.
+        // In `with_assumption`, the search has to run so that its assumptions are recorded.
         if self.live || self.guesses.is_some() {
             return search(self);
         }

@@ -11,7 +11,10 @@ pub use super::login_changes::may_affect_logins;
 use super::login_changes::{enabled_firewall, login_program, may_lock_out};
 use super::login_state::{LoginState, LoginTarget};
 use super::restore_commands::{self, RollbackPhase, RollbackStep};
-use super::{RollbackState, timer_directory};
+use super::{
+    FINISHED_MARKER, RollbackState, SCRIPT_FILE, STARTED_MARKER, STEPS_FILE, TIMERS_DIRECTORY,
+    timer_directory,
+};
 use crate::Host;
 use crate::command::quoted;
 use crate::firewall::{Backend, OpenPorts};
@@ -47,6 +50,8 @@ static LAST_HEARTBEAT: AtomicU64 = AtomicU64::new(0);
 pub(super) const LOCKOUT_BACKUP_MARKER: &str = "access";
 /// Marks a rollback that a controller has been informed of.
 pub(super) const REPORTED: &str = "reported";
+/// Exists while a rollback that was scheduled when the session ended can still be cancelled.
+const SCHEDULED_TOKEN: &str = "left";
 /// Seconds for which a new login can cancel a rollback that was scheduled when the session ended.
 const CANCEL_WITHIN_SECS: u64 = 10;
 /// The run whose changes this process backs up.
@@ -180,7 +185,7 @@ impl Host {
         };
         mark_changed(&directory).map_err(io_failure)?;
         let mut steps: Vec<RollbackStep> =
-            store::read(&directory.join("puts.json")).map_err(ModuleError::failed)?;
+            store::read(&directory.join(STEPS_FILE)).map_err(ModuleError::failed)?;
         let previous_count = steps.len();
         add(self, &directory, &mut steps)?;
         if steps.len() > previous_count {
@@ -282,19 +287,19 @@ fn mark_changed(directory: &Path) -> std::io::Result<()> {
 
 /// Writes a rollback's list of steps and its script, which restores from the copies in `backups`.
 fn write_rollback(directory: &Path, steps: &[RollbackStep], backups: &Path) -> std::io::Result<()> {
-    fs::write(directory.join("puts.json"), serde_json::to_vec(steps)?)?;
-    fs::write(directory.join("put-back"), restore_commands::script(steps, backups))
+    fs::write(directory.join(STEPS_FILE), serde_json::to_vec(steps)?)?;
+    fs::write(directory.join(SCRIPT_FILE), restore_commands::script(steps, backups))
 }
 
 /// Queues a notice for each rollback that the host ran by itself and that no controller has been
 /// informed of. With `once`, the notice is not repeated.
 pub fn report_rollbacks(once: bool) {
-    let Some(timers_directory) = store::state_file_path("guards") else { return };
+    let Some(timers_directory) = store::state_file_path(TIMERS_DIRECTORY) else { return };
     for directory in
         fs::read_dir(&timers_directory).into_iter().flatten().flatten().map(|entry| entry.path())
     {
         if directory.join(LOCKOUT_BACKUP_MARKER).exists()
-            && directory.join("over").exists()
+            && directory.join(FINISHED_MARKER).exists()
             && !directory.join(REPORTED).exists()
         {
             store::queue_notice(format!(
@@ -336,7 +341,7 @@ fn uptime_ticks() -> Option<u64> {
 /// happens during this run.
 pub fn settle_earlier_rollbacks() {
     let (login_ticks, Some(guards_directory)) =
-        (login_start_ticks(), store::state_file_path("guards"))
+        (login_start_ticks(), store::state_file_path(TIMERS_DIRECTORY))
     else {
         return;
     };
@@ -349,10 +354,12 @@ pub fn settle_earlier_rollbacks() {
         let Some(changed) = changed_at else { continue };
         // Whoever removes the token decides the outcome.
         if login_ticks.is_some_and(|login_ticks| changed < login_ticks)
-            && !directory.join("begun").exists()
+            && !directory.join(STARTED_MARKER).exists()
         {
             let _ = fs::remove_dir_all(&directory);
-        } else if fs::rename(directory.join("left"), directory.join("begun")).is_ok() {
+        } else if fs::rename(directory.join(SCHEDULED_TOKEN), directory.join(STARTED_MARKER))
+            .is_ok()
+        {
             run_rollback_script(&directory);
         } else {
             // Another process may be running the rollback.
@@ -364,11 +371,11 @@ pub fn settle_earlier_rollbacks() {
                     .ok()
                     .filter(|age| *age < super::ROLLBACK_WAIT_TIMEOUT)
             };
-            let mut remaining = fs::metadata(directory.join("begun"))
+            let mut remaining = fs::metadata(directory.join(STARTED_MARKER))
                 .ok()
                 .and_then(is_recent)
                 .map_or(Duration::ZERO, |age| super::ROLLBACK_WAIT_TIMEOUT - age);
-            while !remaining.is_zero() && !directory.join("over").exists() {
+            while !remaining.is_zero() && !directory.join(FINISHED_MARKER).exists() {
                 std::thread::sleep(Duration::from_millis(100));
                 remaining = remaining.saturating_sub(Duration::from_millis(100));
             }
@@ -416,7 +423,7 @@ pub(crate) fn start_watchdog(id: &str) {
 
 /// Returns the directory of the rollback `id` if it has anything to restore.
 fn pending_rollback(id: &str) -> Option<std::path::PathBuf> {
-    timer_directory(id).filter(|directory| directory.join("put-back").exists())
+    timer_directory(id).filter(|directory| directory.join(SCRIPT_FILE).exists())
 }
 
 /// Returns true if the changes that the partial rollback `id` undoes may be why the controller is
@@ -426,7 +433,7 @@ fn may_have_cut_connection(id: &str) -> bool {
     let Some(directory) = pending_rollback(id) else { return false };
     let has_later_heartbeat =
         LAST_HEARTBEAT.load(Ordering::Relaxed) > LAST_CHANGE.load(Ordering::Relaxed) + SETTLE_SECS;
-    let only_rules = store::read::<Vec<RollbackStep>>(&directory.join("puts.json"))
+    let only_rules = store::read::<Vec<RollbackStep>>(&directory.join(STEPS_FILE))
         .is_ok_and(|steps| steps.iter().all(|step| step.turn == RollbackPhase::Firewall));
     !(has_later_heartbeat && only_rules)
 }
@@ -444,7 +451,7 @@ pub fn handle_lost_session() {
     for lockout in Lockout::ALL {
         let id = lockout.rollback_id(id);
         let Some(directory) =
-            pending_rollback(&id).filter(|directory| !directory.join("begun").exists())
+            pending_rollback(&id).filter(|directory| !directory.join(STARTED_MARKER).exists())
         else {
             continue;
         };
@@ -459,7 +466,7 @@ pub fn handle_lost_session() {
         let Some(check) = check else { continue };
         // The token must not exist before there is evidence: a run over an older connection would
         // act on it at once.
-        let token = directory.join("left");
+        let token = directory.join(SCHEDULED_TOKEN);
         let arm = format!("{check}: >{} || exit 0; ", quoted(&token.display().to_string()));
         // There is no controller left to report a failure to.
         let _ = super::run_detached(
@@ -478,7 +485,7 @@ pub fn roll_back(id: &str) -> RollbackState {
 
 /// Runs a rollback unless another process has started it.
 fn run_once(directory: &Path) {
-    if File::create_new(directory.join("begun")).is_ok() {
+    if File::create_new(directory.join(STARTED_MARKER)).is_ok() {
         tracing::debug!("rolling back changes to login access");
         run_rollback_script(directory);
     }
@@ -498,14 +505,14 @@ fn run_rollback_script(directory: &Path) {
     };
     let mut command = Command::new("/bin/sh");
     command
-        .arg(directory.join("put-back"))
+        .arg(directory.join(SCRIPT_FILE))
         .current_dir("/")
         .stdin(Stdio::null())
         .stdout(log())
         .stderr(log());
     // Failures are in the log. The login is tested again regardless.
     let _ = command.status();
-    let _ = File::create(directory.join("over"));
+    let _ = File::create(directory.join(FINISHED_MARKER));
 }
 
 /// Opens the SSH port in the firewall that the run `id` enabled. Returns a description of the port

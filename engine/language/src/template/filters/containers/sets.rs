@@ -61,7 +61,7 @@ fn unique(call: &Call) -> Result<JinjaValue, Error> {
     let must_be_exact = path.is_none() && !items.iter().all(is_hashable);
     if must_be_exact && matches!(call.data(0, "case_sensitive")?, Some(Value::Bool(false))) {
         return Err(template_error(
-            "lists and dictionaries are not strings or numbers: unique cannot fall back to comparing them with these arguments",
+            "`unique` compares lists and dictionaries exactly, and cannot fall back to that with `case_sensitive=false`",
         ));
     }
     let case_sensitive = must_be_exact || call.flag(0, "case_sensitive")?;
