@@ -60,6 +60,7 @@ fn unique(call: &Call) -> Result<JinjaValue, Error> {
     // Ansible compares exactly if Jinja cannot hash an item.
     let must_be_exact = path.is_none() && !items.iter().all(is_hashable);
     if must_be_exact && matches!(call.data(0, "case_sensitive")?, Some(Value::Bool(false))) {
+        // Playbooks match on "cannot fall back".
         return Err(template_error(
             "`unique` compares lists and dictionaries exactly, and cannot fall back to that with `case_sensitive=false`",
         ));
