@@ -249,8 +249,3 @@ pub fn main() -> ExitCode {
         None => ExitCode::from(code),
     }
 }
-
-/// Formats a count with its noun, in the plural unless it is 1.
-fn pluralize(count: usize, noun: &str) -> String {
-    format!("{count} {noun}{}", if count == 1 { "" } else { "s" })
-}

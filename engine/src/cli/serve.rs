@@ -17,6 +17,7 @@ use std::process::Stdio;
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 use std::time::Instant;
 use terminal::output::eprint;
+use terminal::plural::pluralize;
 use tokio::io::{AsyncBufReadExt, AsyncRead, BufReader};
 use tokio::net::TcpListener;
 use tokio::signal::unix::{SignalKind, signal};
@@ -257,10 +258,7 @@ impl Server {
             .unwrap_or(language::diagnostic::EXIT_FAILED);
         let drifted = counts_drift.then(|| count_drifted_resources(&stdout_text));
         for (host, count) in drifted.iter().flatten() {
-            eprint(&format!(
-                "{job}: {count} resource{} of {host} drifted\n",
-                if *count == 1 { "" } else { "s" }
-            ));
+            eprint(&format!("{job}: {} of {host} drifted\n", pluralize(*count, "resource")));
         }
         (code, drifted)
     }

@@ -4,7 +4,6 @@ use super::apply;
 use super::exit::CommandResult;
 use super::machines::MachineScope;
 use super::plan::{run_exit_code, run_plan};
-use super::pluralize;
 use super::rules::{EXIT_REJECTED, InventoryRules, destructive_test_violation};
 use super::setup::options::{ConnectionOptions, InventoryOptions, PlaybookOptions, ProfileOptions};
 use super::setup::session::{Session, runtime};
@@ -18,6 +17,7 @@ use std::path::PathBuf;
 use std::sync::Arc;
 use terminal::output::{eprint, print};
 use terminal::paint::Paint;
+use terminal::plural::pluralize;
 use terminal::prompt::Terminal;
 use terminal::wrap;
 

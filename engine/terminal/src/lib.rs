@@ -8,5 +8,6 @@
 pub mod legible;
 pub mod output;
 pub mod paint;
+pub mod plural;
 pub mod prompt;
 pub mod wrap;

@@ -14,6 +14,7 @@ use std::sync::Arc;
 use std::time::Duration;
 use terminal::legible::{self, lines};
 use terminal::paint::Paint;
+use terminal::plural::pluralize;
 
 /// A longer list of host names is replaced by a count.
 const MAX_HOST_LIST_WIDTH: usize = 50;
@@ -182,12 +183,7 @@ pub(super) fn totals(counts: &[(String, Counts)], elapsed: Duration, p: Paint) -
         (true, changed) => p.green(&format!("{changed} changed")),
         (false, changed) => format!("{changed} changed, {}", failure_counts.join(", ")),
     };
-    let _ = write!(
-        out,
-        "{hosts} host{}, {verdict}, {:.1}s",
-        if hosts == 1 { "" } else { "s" },
-        elapsed.as_secs_f64()
-    );
+    let _ = write!(out, "{}, {verdict}, {:.1}s", pluralize(hosts, "host"), elapsed.as_secs_f64());
     out
 }
 

@@ -10,6 +10,7 @@ use plan::{HostResult, Plan, PlannedChange, PlannedTask, Totals};
 use protocol::change::Action;
 use std::collections::HashMap;
 use std::sync::LazyLock;
+use terminal::plural::pluralize;
 
 /// The number of commits, of those last applied, that a report names.
 const MAX_NAMED_COMMITS: usize = 3;
@@ -253,5 +254,5 @@ fn format_age(seconds: u64) -> String {
         3600..86_400 => (seconds / 3600, "hour"),
         _ => (seconds / 86_400, "day"),
     };
-    format!("{count} {unit}{}", if count == 1 { "" } else { "s" })
+    pluralize(count as usize, unit)
 }

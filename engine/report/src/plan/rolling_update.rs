@@ -3,6 +3,7 @@
 use super::markdown::format_host_ranges;
 use plan::{Plan, PlannedPlay};
 use playbook::short_name;
+use terminal::plural::pluralize;
 
 /// A longer host list is abbreviated to its first and last host.
 const MAX_HOST_LIST_LEN: usize = 300;
@@ -22,7 +23,7 @@ impl Rollout {
     /// Returns the heading `<play> runs in N waves`.
     pub(crate) fn title(&self) -> String {
         let count = self.waves.len();
-        format!("{} runs in {count} wave{}", self.play, if count == 1 { "" } else { "s" })
+        format!("{} runs in {}", self.play, pluralize(count, "wave"))
     }
 }
 

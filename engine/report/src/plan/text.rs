@@ -13,6 +13,7 @@ use plan::{Plan, PlannedChange, PlannedTask, Row};
 use protocol::change::Action;
 use std::fmt::Write;
 use terminal::paint::{Paint, columns};
+use terminal::plural::pluralize;
 use terminal::{legible, wrap};
 
 /// Longer host lists are collapsed into ranges.
@@ -252,7 +253,7 @@ pub fn summary(plan: &Plan) -> String {
         .filter(|change| change.needed && change.action == Action::Create)
         .count();
     let hosts = plan.hosts().len();
-    let hosts = format!("{hosts} host{}", if hosts == 1 { "" } else { "s" });
+    let hosts = pluralize(hosts, "host");
     let parts = [
         (totals.create - dependency_count, "to create"),
         (

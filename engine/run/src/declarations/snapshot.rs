@@ -19,6 +19,7 @@ use std::collections::BTreeMap;
 use std::path::Path;
 use std::sync::Mutex;
 use std::time::{SystemTime, UNIX_EPOCH};
+use terminal::plural::pluralize;
 pub(crate) use versions::asks_for_version;
 
 const FORMAT: &str = "engine-snapshot";
@@ -174,8 +175,7 @@ impl Snapshot {
 
     /// Describes the contents: `2 hosts; results of setup (2), stat (4)`.
     pub fn summary(&self) -> String {
-        let hosts =
-            format!("{} host{}", self.hosts.len(), if self.hosts.len() == 1 { "" } else { "s" });
+        let hosts = pluralize(self.hosts.len(), "host");
         let results: Vec<String> =
             self.contents.iter().map(|(module, count)| format!("{module} ({count})")).collect();
         if results.is_empty() {

@@ -2,7 +2,6 @@
 
 use crate::check::{Finding, Report, Severity, check};
 use crate::cli::exit::CommandResult;
-use crate::cli::pluralize;
 use crate::cli::setup::config::Config;
 use crate::cli::setup::inventory::inventory_sources;
 use crate::cli::setup::options::InventoryOptions;
@@ -16,6 +15,7 @@ use serde_json::{Value, json};
 use std::path::{Path, PathBuf};
 use terminal::output::{print, print_json};
 use terminal::paint::Paint;
+use terminal::plural::pluralize;
 
 /// Check playbooks and roles for errors, without connecting to hosts.
 ///

@@ -2,7 +2,6 @@
 
 use crate::cli::exit::CommandResult;
 use crate::cli::plan::{run_exit_code, without_repeated_failures};
-use crate::cli::pluralize;
 use crate::cli::setup::options::{ConnectionOptions, InventoryOptions};
 use crate::cli::setup::session::{Session, runtime};
 use indexmap::{IndexMap, IndexSet};
@@ -19,6 +18,7 @@ use std::sync::Arc;
 use terminal::legible::line;
 use terminal::output::{eprint, print, print_json};
 use terminal::paint::Paint;
+use terminal::plural::pluralize;
 use terminal::wrap;
 
 /// The maximum number of unchecked tasks listed per reason, unless `-v` is given.

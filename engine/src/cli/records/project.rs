@@ -8,6 +8,7 @@ use report::live::Live;
 use std::sync::Arc;
 use terminal::legible::line;
 use terminal::output::print;
+use terminal::plural::pluralize;
 
 /// Rename or forget a project in the hosts' records.
 ///
@@ -73,8 +74,7 @@ impl Project {
                 Ok(0) => {}
                 Ok(count) => {
                     found_any = true;
-                    let task_count =
-                        if count == 1 { "1 task".to_owned() } else { format!("{count} tasks") };
+                    let task_count = pluralize(count, "task");
                     let outcome = new_name.map_or_else(
                         || "forgotten".to_owned(),
                         |new_name| format!("renamed to {}", line(new_name)),
