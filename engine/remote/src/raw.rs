@@ -3,6 +3,7 @@
 use super::bootstrap::MARK;
 use super::escalation;
 use super::escalation::Escalation;
+use futures::future::BoxFuture;
 use host::Output;
 use language::diagnostic::{Diagnostic, Result};
 use std::pin::pin;
@@ -10,67 +11,69 @@ use tokio::io::{AsyncReadExt, AsyncWriteExt};
 use transport::{Become, Channel, Tail, Transport, last_lines, lost};
 
 /// Runs a command line with `sh` as a user and waits for it to exit.
-pub(crate) async fn run(
-    host: &str,
-    transport: &Transport,
-    user: Option<&Become>,
-    line: &str,
-) -> Result<Output> {
-    let mut escalation = user.map(|user| Escalation::new(host, user)).transpose()?;
-    // The marker separates the command's output and exit code from those of sudo.
-    let script = escalation.as_ref().map_or_else(
-        || line.to_owned(),
-        |escalation| escalation.wrap(&format!("echo {MARK}; {line}")),
-    );
-    let Channel { stdin, mut stdout, stderr, ending } = transport.start(host, &script).await?;
-    let stderr_tail = Tail::follow(stderr, usize::MAX);
-    // The command gets no input; stdin stays open only for a password.
-    let mut stdin = escalation.as_ref().is_some_and(Escalation::has_password).then_some(stdin);
-    let mut stdout_bytes = Vec::new();
-    {
-        let mut read_stdout = pin!(stdout.read_to_end(&mut stdout_bytes));
-        loop {
-            tokio::select! {
-                _ = &mut read_stdout => break,
-                prompted = escalation::wait_for_prompt(escalation.as_mut(), &stderr_tail) => {
-                    let prompted = prompted?;
-                    if let Some(mut stdin) = stdin.take() {
-                        prompted.write_password(&mut stdin).await;
-                        let _ = stdin.shutdown().await;
+pub(crate) fn run<'a>(
+    host: &'a str,
+    transport: &'a Transport,
+    user: Option<&'a Become>,
+    line: &'a str,
+) -> BoxFuture<'a, Result<Output>> {
+    Box::pin(async move {
+        let mut escalation = user.map(|user| Escalation::new(host, user)).transpose()?;
+        // The marker separates the command's output and exit code from those of sudo.
+        let script = escalation.as_ref().map_or_else(
+            || line.to_owned(),
+            |escalation| escalation.wrap(&format!("echo {MARK}; {line}")),
+        );
+        let Channel { stdin, mut stdout, stderr, ending } = transport.start(host, &script).await?;
+        let stderr_tail = Tail::follow(stderr, usize::MAX);
+        // The command gets no input; stdin stays open only for a password.
+        let mut stdin = escalation.as_ref().is_some_and(Escalation::has_password).then_some(stdin);
+        let mut stdout_bytes = Vec::new();
+        {
+            let mut read_stdout = pin!(stdout.read_to_end(&mut stdout_bytes));
+            loop {
+                tokio::select! {
+                    _ = &mut read_stdout => break,
+                    prompted = escalation::wait_for_prompt(escalation.as_mut(), &stderr_tail) => {
+                        let prompted = prompted?;
+                        if let Some(mut stdin) = stdin.take() {
+                            prompted.write_password(&mut stdin).await;
+                            let _ = stdin.shutdown().await;
+                        }
                     }
                 }
             }
         }
-    }
-    drop(stdin);
-    let code = ending.await;
-    stderr_tail.end().await;
-    if code == 255 && !transport.alive().await {
-        return Err(Box::new(
-            stderr_tail.last_lines().into_iter().fold(lost(host), Diagnostic::note),
-        ));
-    }
-    let Some(escalation) = escalation else {
-        return Ok(Output {
-            code,
-            stdout: stdout_bytes,
-            stderr: stderr_tail.bytes(),
-            ..Output::default()
-        });
-    };
-    match output_after_marker(&stdout_bytes) {
-        Some(stdout) => Ok(Output {
-            code,
-            stdout,
-            stderr: escalation.without_prompt(stderr_tail.bytes()),
-            ..Output::default()
-        }),
-        None => Err(Box::new(escalation.escalation_error(
-            &stderr_tail.text(),
-            last_lines(&String::from_utf8_lossy(&stdout_bytes)),
-            code,
-        ))),
-    }
+        drop(stdin);
+        let code = ending.await;
+        stderr_tail.end().await;
+        if code == 255 && !transport.alive().await {
+            return Err(Box::new(
+                stderr_tail.last_lines().into_iter().fold(lost(host), Diagnostic::note),
+            ));
+        }
+        let Some(escalation) = escalation else {
+            return Ok(Output {
+                code,
+                stdout: stdout_bytes,
+                stderr: stderr_tail.bytes(),
+                ..Output::default()
+            });
+        };
+        match output_after_marker(&stdout_bytes) {
+            Some(stdout) => Ok(Output {
+                code,
+                stdout,
+                stderr: escalation.without_prompt(stderr_tail.bytes()),
+                ..Output::default()
+            }),
+            None => Err(Box::new(escalation.escalation_error(
+                &stderr_tail.text(),
+                last_lines(&String::from_utf8_lossy(&stdout_bytes)),
+                code,
+            ))),
+        }
+    })
 }
 
 /// Returns the output after the marker that shows that privilege escalation succeeded; `None` if

@@ -50,13 +50,7 @@ impl Run {
     /// # Errors
     /// Returns errors in the input. The first play with an error does not start. Failures on hosts
     /// are not errors: they are reported as events and counted by [`Progress`].
-    pub async fn playbooks(self: &Arc<Run>, paths: &[PathBuf]) -> Result<(), Vec<Diagnostic>> {
-        self.boxed_playbooks(paths).await
-    }
-
-    /// An async function is compiled in the crate that awaits it. The box keeps nearly all of this
-    /// crate from being compiled again in its callers.
-    fn boxed_playbooks<'a>(
+    pub fn playbooks<'a>(
         self: &'a Arc<Run>,
         paths: &'a [PathBuf],
     ) -> BoxFuture<'a, Result<(), Vec<Diagnostic>>> {

@@ -28,6 +28,7 @@ pub use channel::Tail;
 pub use channel::last_lines;
 pub use channel::raise_open_file_limit;
 pub use container::ContainerConnection;
+use futures::future::BoxFuture;
 pub use shell_words::{quote, split_args};
 use ssh::Master;
 pub use ssh::lost;
@@ -249,59 +250,74 @@ pub enum Transport {
 
 impl Transport {
     /// Opens the connection, or reuses one from an earlier run.
-    pub async fn open(connection: &Connection, program: &Path) -> Result<Transport> {
-        match &connection.kind {
-            ConnectionKind::Local => Ok(Transport::Local),
-            ConnectionKind::Inside(container) => Ok(Transport::Inside(container.words.clone())),
-            ConnectionKind::Socket(socket) => Ok(Transport::Socket(socket.path.clone())),
-            ConnectionKind::Ssh(ssh) | ConnectionKind::SshClient(_, ssh) => {
-                Master::open(&connection.host, ssh, connection.kind.ssh_program(), program)
-                    .await
-                    .map(Transport::Ssh)
+    pub fn open<'a>(
+        connection: &'a Connection,
+        program: &'a Path,
+    ) -> BoxFuture<'a, Result<Transport>> {
+        Box::pin(async move {
+            match &connection.kind {
+                ConnectionKind::Local => Ok(Transport::Local),
+                ConnectionKind::Inside(container) => Ok(Transport::Inside(container.words.clone())),
+                ConnectionKind::Socket(socket) => Ok(Transport::Socket(socket.path.clone())),
+                ConnectionKind::Ssh(ssh) | ConnectionKind::SshClient(_, ssh) => {
+                    Master::open(&connection.host, ssh, connection.kind.ssh_program(), program)
+                        .await
+                        .map(Transport::Ssh)
+                }
+                ConnectionKind::Bus(_) => {
+                    let error = Diagnostic::input(format!(
+                        "{} is reached over a bus, but no bus is configured",
+                        connection.host
+                    ));
+                    Err(Box::new(
+                        error.hint("set `--bus nats://…` or the environment variable ENGINE_BUS"),
+                    ))
+                }
             }
-            ConnectionKind::Bus(_) => {
-                let error = Diagnostic::input(format!(
-                    "{} is reached over a bus, but no bus is configured",
-                    connection.host
-                ));
-                Err(Box::new(
-                    error.hint("set `--bus nats://…` or the environment variable ENGINE_BUS"),
-                ))
-            }
-        }
+        })
     }
 
     /// Starts `sh -c SCRIPT` on the host.
-    pub async fn start(&self, host: &str, script: &str) -> Result<Channel, StartError> {
-        match self {
-            Transport::Local => {
-                Ok(Channel::local("/bin/sh".as_ref(), "sh".as_ref(), &["-c", script])
-                    .map_err(|e| cannot_start("/bin/sh", &e))?)
+    pub fn start<'a>(
+        &'a self,
+        host: &'a str,
+        script: &'a str,
+    ) -> BoxFuture<'a, Result<Channel, StartError>> {
+        Box::pin(async move {
+            match self {
+                Transport::Local => {
+                    Ok(Channel::local("/bin/sh".as_ref(), "sh".as_ref(), &["-c", script])
+                        .map_err(|e| cannot_start("/bin/sh", &e))?)
+                }
+                Transport::Ssh(master) => {
+                    master.start(host, &format!("sh -c {}", quote(script))).await
+                }
+                Transport::Bus(route) => route.start(host, script).await,
+                Transport::Inside(words) => {
+                    let (program, args) = words
+                        .split_first()
+                        .map_or(("", words.as_slice()), |(program, args)| (program.as_str(), args));
+                    let args: Vec<&str> =
+                        args.iter().map(String::as_str).chain(["sh", "-c", script]).collect();
+                    Ok(Channel::local(program.as_ref(), program.as_ref(), &args)
+                        .map_err(|e| cannot_start(program, &e))?)
+                }
+                Transport::Socket(path) => {
+                    let error = Diagnostic::new(
+                        Kind::Failed,
+                        format!("cannot run a raw command on {host}"),
+                    );
+                    let error = error.note(format!(
+                        "the socket {} is served by an agent, not a shell",
+                        path.display()
+                    ));
+                    Err(Box::new(error.hint(
+                        "use modules such as `command` and `shell`, which run as the agent's user",
+                    ))
+                    .into())
+                }
             }
-            Transport::Ssh(master) => master.start(host, &format!("sh -c {}", quote(script))).await,
-            Transport::Bus(route) => route.start(host, script).await,
-            Transport::Inside(words) => {
-                let (program, args) = words
-                    .split_first()
-                    .map_or(("", words.as_slice()), |(program, args)| (program.as_str(), args));
-                let args: Vec<&str> =
-                    args.iter().map(String::as_str).chain(["sh", "-c", script]).collect();
-                Ok(Channel::local(program.as_ref(), program.as_ref(), &args)
-                    .map_err(|e| cannot_start(program, &e))?)
-            }
-            Transport::Socket(path) => {
-                let error =
-                    Diagnostic::new(Kind::Failed, format!("cannot run a raw command on {host}"));
-                let error = error.note(format!(
-                    "the socket {} is served by an agent, not a shell",
-                    path.display()
-                ));
-                Err(Box::new(error.hint(
-                    "use modules such as `command` and `shell`, which run as the agent's user",
-                ))
-                .into())
-            }
-        }
+        })
     }
 
     /// Returns true if commands can still be started.

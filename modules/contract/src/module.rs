@@ -157,11 +157,14 @@ pub fn converge_with_one_of<A: Arguments>(
     host: &mut Host,
     converge: fn(&A, &mut Host) -> Result<Outcome, ModuleError>,
 ) -> Result<Outcome, ModuleError> {
-    let args = read_one_of::<A>(module, given, one_of).map_err(|e| {
-        let returns = e.familiar.iter().map(|text| (Value::str("msg"), Value::str(text))).collect();
-        Failure { hint: e.hint.map(Into::into), returns, ..Failure::new(e.message) }
-    })?;
+    let args = read_one_of::<A>(module, given, one_of).map_err(argument_failure)?;
     converge(&args, host).map_err(|error| lines::with_argument_name(error, module, given))
+}
+
+/// Converts an argument error to a failure, whose `msg` is Ansible's message if there is one.
+fn argument_failure(error: protocol::arguments::ArgumentError) -> ModuleError {
+    let returns = error.familiar.iter().map(|text| (Value::str("msg"), Value::str(text))).collect();
+    Failure { hint: error.hint.map(Into::into), returns, ..Failure::new(error.message) }.into()
 }
 
 /// Declares `MODULE` and `MODULE_TRAITS` for the module's file, from its `Args` and its function

@@ -7,6 +7,7 @@ use crate::apply::task::offline::inspect;
 use crate::explain::{Explanation, Inspector, MISSING_FACT};
 use crate::graph::Step;
 use crate::vars::UncertainNames;
+use futures::future::BoxFuture;
 use language::diagnostic::Diagnostic;
 use std::path::{Path, PathBuf};
 use std::sync::Arc;
@@ -16,13 +17,15 @@ impl Run {
     ///
     /// # Errors
     /// The same as [`Run::playbooks`].
-    pub async fn explain_tasks(
-        self: &Arc<Run>,
-        inspector: &Inspector,
-        paths: &[PathBuf],
-    ) -> Result<Explanation, Vec<Diagnostic>> {
-        self.playbooks(paths).await?;
-        Ok(inspector.finish(&self.templates, &self.fleet))
+    pub fn explain_tasks<'a>(
+        self: &'a Arc<Run>,
+        inspector: &'a Inspector,
+        paths: &'a [PathBuf],
+    ) -> BoxFuture<'a, Result<Explanation, Vec<Diagnostic>>> {
+        Box::pin(async move {
+            self.playbooks(paths).await?;
+            Ok(inspector.finish(&self.templates, &self.fleet))
+        })
     }
 
     /// Evaluates only the start of each play, and returns the inspector's answer.

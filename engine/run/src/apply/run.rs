@@ -26,6 +26,7 @@ use crate::graph::compile::Compiler;
 use crate::vars::Fleet;
 use access::AccessChanges;
 use batch::Batch;
+use futures::future::BoxFuture;
 use host_queue::HostQueues;
 use inventory_state::InventoryState;
 use known_secrets::HostSecrets;
@@ -208,13 +209,15 @@ impl Run {
     }
 
     /// Shuts down the agents on all hosts.
-    pub async fn close(&self) {
-        let hosts = self.progress.counts();
-        let has_used_become = hosts.iter().any(|(host, ..)| {
-            self.remotes.agent_targets(host).iter().any(|(_, user)| user.is_some())
-        });
-        self.has_used_become.store(has_used_become, Ordering::Relaxed);
-        self.remotes.close().await;
+    pub fn close(&self) -> BoxFuture<'_, ()> {
+        Box::pin(async move {
+            let hosts = self.progress.counts();
+            let has_used_become = hosts.iter().any(|(host, ..)| {
+                self.remotes.agent_targets(host).iter().any(|(_, user)| user.is_some())
+            });
+            self.has_used_become.store(has_used_become, Ordering::Relaxed);
+            self.remotes.close().await;
+        })
     }
 
     /// Returns true if any task ran as another user. Valid after [`close`](Self::close).

@@ -41,6 +41,7 @@ pub use runs::RunRecord;
 use super::{Connection, ConnectionKind, Transport};
 use async_nats::Client;
 use directory::Directory;
+use futures::future::BoxFuture;
 use keys::KeyPair;
 use language::diagnostic::Result;
 use link::Link;
@@ -92,47 +93,49 @@ impl Bus {
     }
 
     /// Makes a worker connect to a host.
-    pub async fn open(&self, connection: &Connection) -> Result<Transport> {
-        let bus_connection = self.bus_connection().await?;
-        let site = self
-            .sites
-            .lock()
-            .unwrap_or_else(PoisonError::into_inner)
-            .get(&connection.host)
-            .cloned();
-        let mut failed_workers = Vec::new();
-        loop {
-            let worker = match &connection.kind {
-                ConnectionKind::Bus(bus_host) => {
-                    bus_connection
-                        .directory
-                        .host(&bus_connection.client, bus_host.name_on_bus(), &connection.host)
-                        .await?
+    pub fn open<'a>(&'a self, connection: &'a Connection) -> BoxFuture<'a, Result<Transport>> {
+        Box::pin(async move {
+            let bus_connection = self.bus_connection().await?;
+            let site = self
+                .sites
+                .lock()
+                .unwrap_or_else(PoisonError::into_inner)
+                .get(&connection.host)
+                .cloned();
+            let mut failed_workers = Vec::new();
+            loop {
+                let worker = match &connection.kind {
+                    ConnectionKind::Bus(bus_host) => {
+                        bus_connection
+                            .directory
+                            .host(&bus_connection.client, bus_host.name_on_bus(), &connection.host)
+                            .await?
+                    }
+                    _ => {
+                        bus_connection
+                            .directory
+                            .worker(
+                                &bus_connection.client,
+                                &connection.host,
+                                site.as_deref(),
+                                &failed_workers,
+                            )
+                            .await?
+                    }
+                };
+                match bus_connection.link(&worker).await {
+                    Ok(link) => return link.connect(connection).await.map(Transport::Bus),
+                    // The worker may have died since discovery, so try another if possible.
+                    Err(error)
+                        if failed_workers.contains(&worker.name)
+                            || matches!(connection.kind, ConnectionKind::Bus(_)) =>
+                    {
+                        return Err(error);
+                    }
+                    Err(_) => failed_workers.push(worker.name),
                 }
-                _ => {
-                    bus_connection
-                        .directory
-                        .worker(
-                            &bus_connection.client,
-                            &connection.host,
-                            site.as_deref(),
-                            &failed_workers,
-                        )
-                        .await?
-                }
-            };
-            match bus_connection.link(&worker).await {
-                Ok(link) => return link.connect(connection).await.map(Transport::Bus),
-                // The worker may have died since discovery, so try another if possible.
-                Err(error)
-                    if failed_workers.contains(&worker.name)
-                        || matches!(connection.kind, ConnectionKind::Bus(_)) =>
-                {
-                    return Err(error);
-                }
-                Err(_) => failed_workers.push(worker.name),
             }
-        }
+        })
     }
 
     /// Notifies all workers that the controller is done.

@@ -15,6 +15,7 @@ use async_nats::Client;
 use async_nats::jetstream::{self, kv, stream};
 use bytes::Bytes;
 use futures::TryStreamExt;
+use futures::future::BoxFuture;
 use language::diagnostic::{Diagnostic, Kind, Result};
 use serde::{Deserialize, Serialize};
 use std::collections::BTreeMap;
@@ -137,41 +138,45 @@ impl Bus {
     ///
     /// # Errors
     /// The file `peers` is invalid, or the record cannot be stored on the bus.
-    pub async fn keep(&self, record: RunRecord) -> Result<Option<KeptRun>> {
-        let peers = self.address.folder.peers()?;
-        if peers.is_empty() {
-            return Ok(None);
-        }
-        let bus_connection = self.bus_connection().await?;
-        let bucket = bucket(&bus_connection.client).await?;
-        let entry = Arc::new(Entry {
-            bucket,
-            key: bus_connection.key.clone(),
-            peers,
-            record: tokio::sync::Mutex::new(Some(record)),
-        });
-        entry.write().await?;
-        let heartbeat_entry = entry.clone();
-        let heartbeat_task = tokio::spawn(async move {
-            loop {
-                tokio::time::sleep(HEARTBEAT_INTERVAL).await;
-                // While the bus is down, no peer can take over the run either.
-                let _ = heartbeat_entry.write().await;
+    pub fn keep(&self, record: RunRecord) -> BoxFuture<'_, Result<Option<KeptRun>>> {
+        Box::pin(async move {
+            let peers = self.address.folder.peers()?;
+            if peers.is_empty() {
+                return Ok(None);
             }
-        });
-        Ok(Some(KeptRun { entry, heartbeat_task: heartbeat_task.abort_handle() }))
+            let bus_connection = self.bus_connection().await?;
+            let bucket = bucket(&bus_connection.client).await?;
+            let entry = Arc::new(Entry {
+                bucket,
+                key: bus_connection.key.clone(),
+                peers,
+                record: tokio::sync::Mutex::new(Some(record)),
+            });
+            entry.write().await?;
+            let heartbeat_entry = entry.clone();
+            let heartbeat_task = tokio::spawn(async move {
+                loop {
+                    tokio::time::sleep(HEARTBEAT_INTERVAL).await;
+                    // While the bus is down, no peer can take over the run either.
+                    let _ = heartbeat_entry.write().await;
+                }
+            });
+            Ok(Some(KeptRun { entry, heartbeat_task: heartbeat_task.abort_handle() }))
+        })
     }
 
     /// Returns the record that a peer has stored for a run, if there is one.
     ///
     /// # Errors
     /// The bus cannot be queried.
-    pub async fn find_run(&self, run: &str) -> Result<Option<RunRecord>> {
-        let bus_connection = self.bus_connection().await?;
-        let peers = self.address.folder.peers()?;
-        let bucket = bucket(&bus_connection.client).await?;
-        let value = bucket.get(run).await.map_err(|e| jetstream_error(&e))?;
-        Ok(value.and_then(|value| decrypt_record(&value, run, &bus_connection.key, &peers)))
+    pub fn find_run<'a>(&'a self, run: &'a str) -> BoxFuture<'a, Result<Option<RunRecord>>> {
+        Box::pin(async move {
+            let bus_connection = self.bus_connection().await?;
+            let peers = self.address.folder.peers()?;
+            let bucket = bucket(&bus_connection.client).await?;
+            let value = bucket.get(run).await.map_err(|e| jetstream_error(&e))?;
+            Ok(value.and_then(|value| decrypt_record(&value, run, &bus_connection.key, &peers)))
+        })
     }
 
     /// Returns the runs of peers whose heartbeat has stopped. Waits for `HEARTBEAT_TIMEOUT` to be
@@ -179,30 +184,32 @@ impl Bus {
     ///
     /// # Errors
     /// The bus cannot be queried.
-    pub async fn abandoned_runs(&self) -> Result<Vec<AbandonedRun>> {
-        let bus_connection = self.bus_connection().await?;
-        let peers = self.address.folder.peers()?;
-        let bucket = bucket(&bus_connection.client).await?;
-        let before = entries(&bucket).await?;
-        if before.is_empty() {
-            return Ok(Vec::new());
-        }
-        tokio::time::sleep(HEARTBEAT_TIMEOUT).await;
-        let after = entries(&bucket).await?;
-        // A replica that lags behind may answer with an old revision. Claiming the run then fails.
-        let unchanged = after.into_iter().filter(|entry| {
-            before.iter().any(|old| (&old.key, old.revision) == (&entry.key, entry.revision))
-        });
-        let abandoned = unchanged.filter_map(|entry| {
-            let record = decrypt_record(&entry.value, &entry.key, &bus_connection.key, &peers)?;
-            Some(AbandonedRun {
-                record,
-                bucket: bucket.clone(),
-                value: entry.value,
-                revision: entry.revision,
-            })
-        });
-        Ok(abandoned.collect())
+    pub fn abandoned_runs(&self) -> BoxFuture<'_, Result<Vec<AbandonedRun>>> {
+        Box::pin(async move {
+            let bus_connection = self.bus_connection().await?;
+            let peers = self.address.folder.peers()?;
+            let bucket = bucket(&bus_connection.client).await?;
+            let before = entries(&bucket).await?;
+            if before.is_empty() {
+                return Ok(Vec::new());
+            }
+            tokio::time::sleep(HEARTBEAT_TIMEOUT).await;
+            let after = entries(&bucket).await?;
+            // A replica that lags behind may answer with an old revision. Claiming the run then fails.
+            let unchanged = after.into_iter().filter(|entry| {
+                before.iter().any(|old| (&old.key, old.revision) == (&entry.key, entry.revision))
+            });
+            let abandoned = unchanged.filter_map(|entry| {
+                let record = decrypt_record(&entry.value, &entry.key, &bus_connection.key, &peers)?;
+                Some(AbandonedRun {
+                    record,
+                    bucket: bucket.clone(),
+                    value: entry.value,
+                    revision: entry.revision,
+                })
+            });
+            Ok(abandoned.collect())
+        })
     }
 }
 
@@ -279,17 +286,19 @@ impl Entry {
 impl KeptRun {
     /// Stops the heartbeat and purges the run's record, retrying for a while, so that no peer takes
     /// over a run that has ended.
-    pub async fn forget(&self) {
-        self.heartbeat_task.abort();
-        let Some(record) = self.entry.record.lock().await.take() else { return };
-        let started_at = Instant::now();
-        // A cluster that has lost a server needs time to elect a leader. If the record remains, a
-        // peer takes over the run and finds it finished.
-        while self.entry.bucket.purge(&record.run).await.is_err()
-            && started_at.elapsed() < HEARTBEAT_TIMEOUT
-        {
-            tokio::time::sleep(RETRY_DELAY).await;
-        }
+    pub fn forget(&self) -> BoxFuture<'_, ()> {
+        Box::pin(async move {
+            self.heartbeat_task.abort();
+            let Some(record) = self.entry.record.lock().await.take() else { return };
+            let started_at = Instant::now();
+            // A cluster that has lost a server needs time to elect a leader. If the record remains, a
+            // peer takes over the run and finds it finished.
+            while self.entry.bucket.purge(&record.run).await.is_err()
+                && started_at.elapsed() < HEARTBEAT_TIMEOUT
+            {
+                tokio::time::sleep(RETRY_DELAY).await;
+            }
+        })
     }
 }
 
@@ -302,16 +311,21 @@ impl Drop for KeptRun {
 impl AbandonedRun {
     /// Claims the abandoned run for this controller by compare-and-swap. Returns false if that
     /// fails, for example because another controller was faster.
-    pub async fn claim(&mut self) -> bool {
-        let claimed = self.bucket.update(&self.record.run, self.value.clone(), self.revision).await;
-        claimed.map(|revision| self.revision = revision).is_ok()
+    pub fn claim(&mut self) -> BoxFuture<'_, bool> {
+        Box::pin(async move {
+            let claimed =
+                self.bucket.update(&self.record.run, self.value.clone(), self.revision).await;
+            claimed.map(|revision| self.revision = revision).is_ok()
+        })
     }
 
     /// Purges the abandoned run's record, unless it was rewritten since it was read or claimed.
     /// Ignores errors.
-    pub async fn forget(&self) {
-        // A record that remains is examined again later.
-        let _ = self.bucket.purge_expect_revision(&self.record.run, Some(self.revision)).await;
+    pub fn forget(&self) -> BoxFuture<'_, ()> {
+        Box::pin(async move {
+            // A record that remains is examined again later.
+            let _ = self.bucket.purge_expect_revision(&self.record.run, Some(self.revision)).await;
+        })
     }
 }
 

@@ -11,9 +11,10 @@ use super::messages::{
 use super::streams::STREAM_WINDOW_BYTES;
 use super::tunnel::{MAX_CHUNK_BYTES, Tunnel};
 use crate::{Channel, Connection, ConnectionKind, Transport, raise_open_file_limit};
-use async_nats::{Client, Message};
+use async_nats::{Client, Message, Subscriber};
 use data_encoding::BASE64;
-use futures::StreamExt;
+use futures::future::BoxFuture;
+use futures::{FutureExt, StreamExt};
 use language::diagnostic::{Diagnostic, Kind, Result};
 use language::locks::lock;
 use snow::HandshakeState;
@@ -67,45 +68,67 @@ struct Worker {
 /// # Errors
 /// There is no key, no controller is trusted, or the bus rejects this machine.
 pub async fn serve(options: WorkerOptions, ready: impl FnOnce()) -> Result<()> {
-    checked_name(&options.name)?;
-    raise_open_file_limit(MAX_HOSTS);
-    let folder = options.address.folder.clone();
-    let key = folder.key()?;
-    folder.controllers()?;
-    let client = options.address.connect(&options.name).await?;
-    let subscribe_error = |e: async_nats::SubscribeError| {
-        Box::new(Diagnostic::new(Kind::System, "the bus rejected this worker").note(e.to_string()))
-    };
-    let mut queries = client.subscribe(WORKERS).await.map_err(subscribe_error)?;
-    let mut handshakes = client
-        .subscribe(format!("engine.worker.{}", subject_token(&options.name)))
-        .await
-        .map_err(subscribe_error)?;
-    let program = std::env::current_exe().unwrap_or_default();
-    let worker = Arc::new(Worker {
-        name: options.name,
-        reach: options.reach,
-        key,
-        address: options.address,
-        client,
-        program,
-        connecting: Semaphore::new(MAX_CONCURRENT_CONNECTS),
-    });
-    // Flush, so that the broker has registered the subscriptions.
-    let _ = worker.client.flush().await;
+    let serving = start_worker(options).await?;
     ready();
-    loop {
-        tokio::select! {
-            Some(query) = queries.next() => worker.announce(query).await,
-            Some(hello) = handshakes.next() => {
-                tokio::spawn(worker.clone().answer_handshake(hello));
-            }
-            else => return Err(Box::new(Diagnostic::new(Kind::System, "the connection to the bus was closed"))),
-        }
-    }
+    serving.await
+}
+
+/// Connects to the bus and subscribes. Returns the future that then answers controllers.
+fn start_worker(
+    options: WorkerOptions,
+) -> BoxFuture<'static, Result<BoxFuture<'static, Result<()>>>> {
+    Box::pin(async move {
+        checked_name(&options.name)?;
+        raise_open_file_limit(MAX_HOSTS);
+        let folder = options.address.folder.clone();
+        let key = folder.key()?;
+        folder.controllers()?;
+        let client = options.address.connect(&options.name).await?;
+        let subscribe_error = |e: async_nats::SubscribeError| {
+            Box::new(
+                Diagnostic::new(Kind::System, "the bus rejected this worker").note(e.to_string()),
+            )
+        };
+        let queries = client.subscribe(WORKERS).await.map_err(subscribe_error)?;
+        let handshakes = client
+            .subscribe(format!("engine.worker.{}", subject_token(&options.name)))
+            .await
+            .map_err(subscribe_error)?;
+        let program = std::env::current_exe().unwrap_or_default();
+        let worker = Arc::new(Worker {
+            name: options.name,
+            reach: options.reach,
+            key,
+            address: options.address,
+            client,
+            program,
+            connecting: Semaphore::new(MAX_CONCURRENT_CONNECTS),
+        });
+        // Flush, so that the broker has registered the subscriptions.
+        let _ = worker.client.flush().await;
+        Ok(worker.answer_controllers(queries, handshakes).boxed())
+    })
 }
 
 impl Worker {
+    /// Answers discovery queries and handshakes until the bus connection closes.
+    async fn answer_controllers(
+        self: Arc<Self>,
+        mut queries: Subscriber,
+        mut handshakes: Subscriber,
+    ) -> Result<()> {
+        loop {
+            tokio::select! {
+                Some(query) = queries.next() => self.announce(query).await,
+                Some(hello) = handshakes.next() => {
+                    tokio::spawn(self.clone().answer_handshake(hello));
+                }
+                else => break,
+            }
+        }
+        Err(Box::new(Diagnostic::new(Kind::System, "the connection to the bus was closed")))
+    }
+
     /// Replies to a controller's discovery query with this worker's name, public key and site.
     async fn announce(&self, query: Message) {
         let Some(reply) = query.reply else { return };

@@ -31,6 +31,10 @@ pub struct Settled {
     pub outputs: Vec<Output>,
 }
 
+/// Changes a setting, given its current value. Returns the output of the programs that it ran.
+type ChangeSetting<'a> =
+    Box<dyn FnOnce(&mut Host, &Value) -> Result<Vec<Output>, ModuleError> + 'a>;
+
 impl Host {
     /// Returns a setting's value: the one that this plan has set, else what `observe` reads. It is
     /// unknown if reading it depends on something that the plan only assumes.
@@ -94,9 +98,20 @@ impl Host {
         observe: impl Fn(&mut Host) -> Result<Value, ModuleError>,
         work: impl FnOnce(&mut Host, &Value) -> Result<Vec<Output>, ModuleError>,
     ) -> Result<Settled, ModuleError> {
+        self.converge_setting_dyn(setting, wanted, &observe, Box::new(work))
+    }
+
+    /// Takes trait objects, so that the body is not compiled again for each module.
+    fn converge_setting_dyn(
+        &mut self,
+        setting: Setting<'_>,
+        wanted: &Value,
+        observe: &dyn Fn(&mut Host) -> Result<Value, ModuleError>,
+        work: ChangeSetting<'_>,
+    ) -> Result<Settled, ModuleError> {
         let Setting { kind, name, field } = setting;
         self.declare(kind, name, matches!(wanted, Value::Null));
-        let before = self.setting(setting, &observe)?;
+        let before = self.setting(setting, observe)?;
         if before == *wanted {
             return Ok(Settled { before, ..Settled::default() });
         }

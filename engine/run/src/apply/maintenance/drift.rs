@@ -7,6 +7,7 @@ use crate::apply::run::Run;
 use crate::apply::run::grouped_warnings::GroupedWarnings;
 use crate::apply::run::progress::HostExit;
 use crate::apply::run::redaction::Redactor;
+use futures::future::BoxFuture;
 use host::ledger::{DriftReport, Query, TaskDrift};
 use language::diagnostic::{Diagnostic, Kind, Result};
 use plan::event::{Changed, Event, Status, TaskResult};
@@ -81,52 +82,55 @@ impl Run {
     }
 
     /// Like `drift`, but lists the tasks that were not compared.
-    pub async fn check_drift(
-        &self,
-        hosts: &[String],
-        project: Option<&str>,
-        ignored: &[Named],
-    ) -> DriftGaps {
-        let query_host = async |(host, ledgers): (String, Result<HostLedgers>)| match ledgers {
-            Ok(ledgers) => (host, self.read_host_drift(ledgers, project).await),
-            Err(error) => (host, Err(error)),
-        };
-        let mut results =
-            futures::future::join_all(self.read_ledgers(hosts).await.into_iter().map(query_host))
-                .await;
-        let mut gaps = DriftGaps::default();
-        results.retain(|(host, result)| {
-            let is_known = result
-                .as_ref()
-                .map_or(true, |drift| drift.reports.iter().any(|report| report.is_known));
-            let reason = match result {
-                Err(_) => Some(UnknownDriftReason::Failed),
-                Ok(drift) if drift.lacks_root => Some(UnknownDriftReason::Unread),
-                Ok(_) => (!is_known).then_some(UnknownDriftReason::NothingApplied),
+    pub fn check_drift<'a>(
+        &'a self,
+        hosts: &'a [String],
+        project: Option<&'a str>,
+        ignored: &'a [Named],
+    ) -> BoxFuture<'a, DriftGaps> {
+        Box::pin(async move {
+            let query_host = async |(host, ledgers): (String, Result<HostLedgers>)| match ledgers {
+                Ok(ledgers) => (host, self.read_host_drift(ledgers, project).await),
+                Err(error) => (host, Err(error)),
             };
-            gaps.unknown_hosts
-                .extend(reason.map(|reason| UnknownDrift { host: host.clone(), why: reason }));
-            is_known
-        });
-        let hosts = results.iter().map(|(host, _)| host.clone()).collect();
-        self.observer.observe(&Event::PlayStarted {
-            play: "drift".into(),
-            hosts,
-            free: false,
-            checks: true,
-            wave: None,
-        });
-        let warnings = GroupedWarnings::default();
-        for (host, result) in results {
-            match result {
-                Ok(drift) => {
-                    gaps.unchecked.extend(self.report_drift(&host, drift, ignored, &warnings))
+            let mut results = futures::future::join_all(
+                self.read_ledgers(hosts).await.into_iter().map(query_host),
+            )
+            .await;
+            let mut gaps = DriftGaps::default();
+            results.retain(|(host, result)| {
+                let is_known = result
+                    .as_ref()
+                    .map_or(true, |drift| drift.reports.iter().any(|report| report.is_known));
+                let reason = match result {
+                    Err(_) => Some(UnknownDriftReason::Failed),
+                    Ok(drift) if drift.lacks_root => Some(UnknownDriftReason::Unread),
+                    Ok(_) => (!is_known).then_some(UnknownDriftReason::NothingApplied),
+                };
+                gaps.unknown_hosts
+                    .extend(reason.map(|reason| UnknownDrift { host: host.clone(), why: reason }));
+                is_known
+            });
+            let hosts = results.iter().map(|(host, _)| host.clone()).collect();
+            self.observer.observe(&Event::PlayStarted {
+                play: "drift".into(),
+                hosts,
+                free: false,
+                checks: true,
+                wave: None,
+            });
+            let warnings = GroupedWarnings::default();
+            for (host, result) in results {
+                match result {
+                    Ok(drift) => {
+                        gaps.unchecked.extend(self.report_drift(&host, drift, ignored, &warnings))
+                    }
+                    Err(error) => self.report_unread_ledger(&host, &error),
                 }
-                Err(error) => self.report_unread_ledger(&host, &error),
             }
-        }
-        warnings.emit(self);
-        gaps
+            warnings.emit(self);
+            gaps
+        })
     }
 
     /// Asks the agent of each user to compare the host with that user's ledger.

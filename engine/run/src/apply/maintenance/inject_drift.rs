@@ -4,6 +4,7 @@
 use super::ledgers::UserLedger;
 use crate::apply::outcome::action_result::result_from_response;
 use crate::apply::run::Run;
+use futures::future::BoxFuture;
 use plan::event::Status;
 use protocol::change::Change;
 use protocol::messages::{Request, Undo};
@@ -23,60 +24,63 @@ pub struct Disturbed {
 impl Run {
     /// Modifies, stops or removes a project's managed resources on hosts, limited to what its own
     /// tasks can repair.
-    pub async fn inject_drift(&self, hosts: &[String]) -> Vec<Disturbed> {
-        let ledgers = self.read_ledgers(hosts).await;
-        let mut results = Vec::new();
-        for (host, stored) in ledgers {
-            let mut disturbed =
-                Disturbed { host: host.clone(), changes: Vec::new(), troubles: Vec::new() };
-            for UserLedger { content: stored, login: (connection, user), .. } in
-                stored.into_iter().flat_map(|ledgers| ledgers.users)
-            {
-                let is_project_task = |task: &&protocol::ledger::Task| {
-                    task.host == host
-                        && task.dropped.is_none()
-                        && self.settings.project.as_ref() == Some(&task.project)
-                };
-                // Process the newest task first, so that its dependencies still exist.
-                for task in stored.ledger.tasks.iter().filter(is_project_task).rev() {
-                    let args: Map = task
-                        .args
-                        .as_ref()
-                        .map(Value::from_json)
-                        .and_then(|args| args.as_map().cloned())
-                        .unwrap_or_default();
-                    let undo = Undo {
-                        task: task.clone(),
-                        files: Vec::new(),
-                        packages: false,
-                        others: Vec::new(),
-                        disturbs: true,
+    pub fn inject_drift<'a>(&'a self, hosts: &'a [String]) -> BoxFuture<'a, Vec<Disturbed>> {
+        Box::pin(async move {
+            let ledgers = self.read_ledgers(hosts).await;
+            let mut results = Vec::new();
+            for (host, stored) in ledgers {
+                let mut disturbed =
+                    Disturbed { host: host.clone(), changes: Vec::new(), troubles: Vec::new() };
+                for UserLedger { content: stored, login: (connection, user), .. } in
+                    stored.into_iter().flat_map(|ledgers| ledgers.users)
+                {
+                    let is_project_task = |task: &&protocol::ledger::Task| {
+                        task.host == host
+                            && task.dropped.is_none()
+                            && self.settings.project.as_ref() == Some(&task.project)
                     };
-                    let request = Request {
-                        id: self.request_id(),
-                        module: task.module.clone(),
-                        args,
-                        live: true,
-                        environment: task.environment.clone(),
-                        undo: Some(Box::new(undo)),
-                        ..Request::default()
-                    };
-                    match self.remotes.run(&connection, user.as_ref(), request).await {
-                        Ok(response) => {
-                            let result = result_from_response(response, None);
-                            disturbed.changes.extend(result.changes);
-                            let failure_message =
-                                result.message.filter(|_| result.status == Status::Failed);
-                            disturbed.troubles.extend(
-                                failure_message.map(|reason| format!("{}: {reason}", task.name)),
-                            );
+                    // Process the newest task first, so that its dependencies still exist.
+                    for task in stored.ledger.tasks.iter().filter(is_project_task).rev() {
+                        let args: Map = task
+                            .args
+                            .as_ref()
+                            .map(Value::from_json)
+                            .and_then(|args| args.as_map().cloned())
+                            .unwrap_or_default();
+                        let undo = Undo {
+                            task: task.clone(),
+                            files: Vec::new(),
+                            packages: false,
+                            others: Vec::new(),
+                            disturbs: true,
+                        };
+                        let request = Request {
+                            id: self.request_id(),
+                            module: task.module.clone(),
+                            args,
+                            live: true,
+                            environment: task.environment.clone(),
+                            undo: Some(Box::new(undo)),
+                            ..Request::default()
+                        };
+                        match self.remotes.run(&connection, user.as_ref(), request).await {
+                            Ok(response) => {
+                                let result = result_from_response(response, None);
+                                disturbed.changes.extend(result.changes);
+                                let failure_message =
+                                    result.message.filter(|_| result.status == Status::Failed);
+                                disturbed.troubles.extend(
+                                    failure_message
+                                        .map(|reason| format!("{}: {reason}", task.name)),
+                                );
+                            }
+                            Err(error) => disturbed.troubles.push(error.summary.clone()),
                         }
-                        Err(error) => disturbed.troubles.push(error.summary.clone()),
                     }
                 }
+                results.push(disturbed);
             }
-            results.push(disturbed);
-        }
-        results
+            results
+        })
     }
 }

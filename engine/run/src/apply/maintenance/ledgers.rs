@@ -3,6 +3,7 @@
 use crate::apply::run::Run;
 use crate::apply::run::records::former_names::apply_host_rename;
 use crate::apply::run::records::queries::Login;
+use futures::future::BoxFuture;
 use host::ledger::{Query, Summary};
 use language::diagnostic::{Diagnostic, Kind, Result};
 use protocol::ledger::Ledger;
@@ -49,44 +50,52 @@ impl Run {
 
     /// Reads the ledgers of hosts concurrently. Entries under a host's former name are treated as
     /// its own. Warns about such entries, and if root's ledger was not read.
-    pub async fn read_ledgers(&self, hosts: &[String]) -> Vec<(String, Result<HostLedgers>)> {
-        let mut host_ledgers = futures::future::join_all(
-            hosts.iter().map(async |host| (host.clone(), self.read_host_ledgers(host).await)),
-        )
-        .await;
-        for (host, ledgers) in host_ledgers
-            .iter_mut()
-            .filter_map(|(host, ledgers)| Some((host, ledgers.as_mut().ok()?)))
-        {
-            let mut contents: Vec<&mut Ledger> =
-                ledgers.users.iter_mut().map(|user| &mut user.content.ledger).collect();
-            let former_name = apply_host_rename(
-                &mut contents,
-                host,
-                &language::locks::read(&self.fleet.inventory),
-            );
-            if let Some((name, last_used)) = former_name {
-                let until_suffix =
-                    if last_used.is_empty() { last_used } else { format!(" until {last_used}") };
-                self.warn(Diagnostic::input(format!(
+    pub fn read_ledgers<'a>(
+        &'a self,
+        hosts: &'a [String],
+    ) -> BoxFuture<'a, Vec<(String, Result<HostLedgers>)>> {
+        Box::pin(async move {
+            let mut host_ledgers = futures::future::join_all(
+                hosts.iter().map(async |host| (host.clone(), self.read_host_ledgers(host).await)),
+            )
+            .await;
+            for (host, ledgers) in host_ledgers
+                .iter_mut()
+                .filter_map(|(host, ledgers)| Some((host, ledgers.as_mut().ok()?)))
+            {
+                let mut contents: Vec<&mut Ledger> =
+                    ledgers.users.iter_mut().map(|user| &mut user.content.ledger).collect();
+                let former_name = apply_host_rename(
+                    &mut contents,
+                    host,
+                    &language::locks::read(&self.fleet.inventory),
+                );
+                if let Some((name, last_used)) = former_name {
+                    let until_suffix = if last_used.is_empty() {
+                        last_used
+                    } else {
+                        format!(" until {last_used}")
+                    };
+                    self.warn(Diagnostic::input(format!(
                     "{host} was known as {name}{until_suffix}: resources applied under that name belong to this host"
                 )));
-                ledgers.recorded_name = name;
+                    ledgers.recorded_name = name;
+                }
             }
-        }
-        let hosts_without_root = host_ledgers
-            .iter()
-            .filter(|(_, ledgers)| ledgers.as_ref().is_ok_and(HostLedgers::lacks_root));
-        let hosts_without_root: Vec<&str> =
-            hosts_without_root.map(|(host, _)| host.as_str()).collect();
-        if !hosts_without_root.is_empty() {
-            let warning = Diagnostic::input(format!(
-                "root's ledger could not be read on {}",
-                hosts_without_root.join(", ")
-            ));
-            self.warn(warning.hint("add `-K` if becoming root requires a password"));
-        }
-        host_ledgers
+            let hosts_without_root = host_ledgers
+                .iter()
+                .filter(|(_, ledgers)| ledgers.as_ref().is_ok_and(HostLedgers::lacks_root));
+            let hosts_without_root: Vec<&str> =
+                hosts_without_root.map(|(host, _)| host.as_str()).collect();
+            if !hosts_without_root.is_empty() {
+                let warning = Diagnostic::input(format!(
+                    "root's ledger could not be read on {}",
+                    hosts_without_root.join(", ")
+                ));
+                self.warn(warning.hint("add `-K` if becoming root requires a password"));
+            }
+            host_ledgers
+        })
     }
 
     /// Reads the ledgers of the login user, the `become` user and the `become` users of recorded

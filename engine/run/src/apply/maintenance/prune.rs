@@ -16,6 +16,7 @@ use crate::apply::run::rules::missing_plan_error;
 use crate::apply::run::settings::Prune;
 use crate::apply::task::statistics;
 use crate::rules::PROTECT;
+use futures::future::BoxFuture;
 use handlers::Notifications;
 use host::ledger::{KeptResource, Orphan, Query, TaskSummary};
 use indexmap::{IndexMap, IndexSet};
@@ -60,40 +61,43 @@ struct TaskRemovals {
 impl Run {
     /// Removes, or plans to remove, what this project no longer declares on the hosts of the
     /// inventory. Does nothing on a host where the run was incomplete.
-    pub async fn prune(&self) {
-        let Some(options) = &self.settings.prune else { return };
-        let warnings = GroupedWarnings::default();
-        let hosts: Vec<String> =
-            language::locks::read(&self.fleet.inventory).hosts.keys().cloned().collect();
-        let orphans_by_host =
-            futures::future::join_all(hosts.iter().map(|host| self.find_orphans(host, &warnings)))
-                .await;
-        let orphans_by_host = hosts
-            .iter()
-            .zip(orphans_by_host)
-            .filter(|(_, ledgers)| ledgers.iter().any(|ledger| !ledger.orphans.is_empty()));
-        let orphans_by_host: Vec<(&String, Vec<LedgerOrphans>)> = orphans_by_host.collect();
-        if !orphans_by_host.is_empty() {
-            self.observer.observe(&Event::PruneStarted {
-                hosts: orphans_by_host.iter().map(|(host, _)| (*host).clone()).collect(),
-            });
-        }
-        let notifications = Notifications::of(self);
-        let prune = async |(host, ledgers): &(&String, Vec<LedgerOrphans>)| {
-            let mut prune = HostPrune {
-                run: self,
-                options,
-                host,
-                notifications: &notifications,
-                warnings: &warnings,
-                kept: IndexMap::new(),
+    pub fn prune(&self) -> BoxFuture<'_, ()> {
+        Box::pin(async move {
+            let Some(options) = &self.settings.prune else { return };
+            let warnings = GroupedWarnings::default();
+            let hosts: Vec<String> =
+                language::locks::read(&self.fleet.inventory).hosts.keys().cloned().collect();
+            let orphans_by_host = futures::future::join_all(
+                hosts.iter().map(|host| self.find_orphans(host, &warnings)),
+            )
+            .await;
+            let orphans_by_host = hosts
+                .iter()
+                .zip(orphans_by_host)
+                .filter(|(_, ledgers)| ledgers.iter().any(|ledger| !ledger.orphans.is_empty()));
+            let orphans_by_host: Vec<(&String, Vec<LedgerOrphans>)> = orphans_by_host.collect();
+            if !orphans_by_host.is_empty() {
+                self.observer.observe(&Event::PruneStarted {
+                    hosts: orphans_by_host.iter().map(|(host, _)| (*host).clone()).collect(),
+                });
+            }
+            let notifications = Notifications::of(self);
+            let prune = async |(host, ledgers): &(&String, Vec<LedgerOrphans>)| {
+                let mut prune = HostPrune {
+                    run: self,
+                    options,
+                    host,
+                    notifications: &notifications,
+                    warnings: &warnings,
+                    kept: IndexMap::new(),
+                };
+                prune.remove_all(ledgers).await;
+                prune.warn_about_kept_resources();
             };
-            prune.remove_all(ledgers).await;
-            prune.warn_about_kept_resources();
-        };
-        futures::future::join_all(orphans_by_host.iter().map(prune)).await;
-        warnings.emit(self);
-        notifications.run_handlers(self).await;
+            futures::future::join_all(orphans_by_host.iter().map(prune)).await;
+            warnings.emit(self);
+            notifications.run_handlers(self).await;
+        })
     }
 }
 

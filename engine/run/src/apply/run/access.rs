@@ -8,6 +8,7 @@ use super::Run;
 use super::progress::HostExit;
 use super::records::queries::Login;
 use crate::vars::HostScope;
+use futures::future::BoxFuture;
 use host::RollbackState;
 use language::diagnostic::{Diagnostic, Kind};
 use language::locks::lock;
@@ -153,18 +154,21 @@ impl Run {
 
     /// Checks new logins on every host with unchecked access changes, and returns all lockouts as
     /// errors. If `may_open_port` is true, a firewall that blocks SSH is opened.
-    async fn check_access(&self, may_open_port: bool) -> Result<(), Vec<Diagnostic>> {
-        let mut lockouts = self.access_changes.lockouts.lock().await;
-        let early_checks = std::mem::take(&mut *lock(&self.access_changes.early));
-        let early_checks = futures::future::join_all(early_checks).await;
-        let hosts = self.access_changes.take();
-        let login_checks = futures::future::join_all(
-            hosts.iter().map(|(host, logins)| self.check_logins(host, logins, may_open_port)),
-        )
-        .await;
-        lockouts
-            .extend(early_checks.into_iter().filter_map(Result::ok).chain(login_checks).flatten());
-        if lockouts.is_empty() { Ok(()) } else { Err(lockouts.clone()) }
+    fn check_access(&self, may_open_port: bool) -> BoxFuture<'_, Result<(), Vec<Diagnostic>>> {
+        Box::pin(async move {
+            let mut lockouts = self.access_changes.lockouts.lock().await;
+            let early_checks = std::mem::take(&mut *lock(&self.access_changes.early));
+            let early_checks = futures::future::join_all(early_checks).await;
+            let hosts = self.access_changes.take();
+            let login_checks = futures::future::join_all(
+                hosts.iter().map(|(host, logins)| self.check_logins(host, logins, may_open_port)),
+            )
+            .await;
+            lockouts.extend(
+                early_checks.into_iter().filter_map(Result::ok).chain(login_checks).flatten(),
+            );
+            if lockouts.is_empty() { Ok(()) } else { Err(lockouts.clone()) }
+        })
     }
 
     /// If the error means a lost connection during apply, starts a background login check for that
@@ -196,30 +200,32 @@ impl Run {
     }
 
     /// At the end of a plan, warns about hosts whose firewall would refuse new logins.
-    pub async fn warn_about_lockouts(&self) {
-        let hosts = self.access_changes.take();
-        let predict_lockout = async |logins: &[Login]| {
-            // The agent that planned last has seen all planned changes.
-            let (connection, user) = logins.last()?;
-            tokio::time::timeout(
-                ATTEMPT_TIMEOUT,
-                self.remotes.predicted_lockout(connection, user.as_ref()),
-            )
-            .await
-            .ok()?
-            .ok()?
-        };
-        let lockout_reasons =
-            futures::future::join_all(hosts.iter().map(|(_, logins)| predict_lockout(logins)))
-                .await;
-        for ((host, _), reason) in hosts.iter().zip(lockout_reasons) {
-            if let Some(reason) = reason {
-                let warning = Diagnostic::input(format!(
-                    "all logins to {host} would be blocked: {reason}, because no firewall rule allows it"
-                ));
-                self.warn(warning.hint("add a task that opens the SSH port; otherwise an apply leaves it open or rolls the change back"));
+    pub fn warn_about_lockouts(&self) -> BoxFuture<'_, ()> {
+        Box::pin(async move {
+            let hosts = self.access_changes.take();
+            let predict_lockout = async |logins: &[Login]| {
+                // The agent that planned last has seen all planned changes.
+                let (connection, user) = logins.last()?;
+                tokio::time::timeout(
+                    ATTEMPT_TIMEOUT,
+                    self.remotes.predicted_lockout(connection, user.as_ref()),
+                )
+                .await
+                .ok()?
+                .ok()?
+            };
+            let lockout_reasons =
+                futures::future::join_all(hosts.iter().map(|(_, logins)| predict_lockout(logins)))
+                    .await;
+            for ((host, _), reason) in hosts.iter().zip(lockout_reasons) {
+                if let Some(reason) = reason {
+                    let warning = Diagnostic::input(format!(
+                        "all logins to {host} would be blocked: {reason}, because no firewall rule allows it"
+                    ));
+                    self.warn(warning.hint("add a task that opens the SSH port; otherwise an apply leaves it open or rolls the change back"));
+                }
             }
-        }
+        })
     }
 
     /// Checks that a host still accepts new logins. If not, tries opening its firewall for SSH,

@@ -11,6 +11,7 @@ use crate::apply::run::destroy::Destroy;
 use crate::apply::run::grouped_warnings::GroupedWarnings;
 use crate::apply::run::settings::Prune;
 use crate::vars::HostScope;
+use futures::future::BoxFuture;
 use host::ledger::SkippedTasks;
 use indexmap::IndexMap;
 use language::diagnostic::{Diagnostic, Result};
@@ -31,38 +32,43 @@ impl Run {
     ///
     /// # Errors
     /// Fails, before any host is contacted, if a playbook or a host's variables cannot be read.
-    pub async fn destroy(self: &Arc<Run>, playbooks: &[PathBuf]) -> Result<(), Vec<Diagnostic>> {
-        let (Some(destroy), Some(options)) =
-            (self.more_settings.destroy.as_deref(), &self.settings.prune)
-        else {
-            return Ok(());
-        };
-        let waves = self.waves_in_reverse(destroy, playbooks)?;
-        for host in waves.iter().flatten() {
-            self.fleet.require_variables(host)?;
-            if self.allows_lockout(&HostScope::of_host(&self.fleet, host))? {
-                self.access_changes.allow_lockout(host);
+    pub fn destroy<'a>(
+        self: &'a Arc<Run>,
+        playbooks: &'a [PathBuf],
+    ) -> BoxFuture<'a, Result<(), Vec<Diagnostic>>> {
+        Box::pin(async move {
+            let (Some(destroy), Some(options)) =
+                (self.more_settings.destroy.as_deref(), &self.settings.prune)
+            else {
+                return Ok(());
+            };
+            let waves = self.waves_in_reverse(destroy, playbooks)?;
+            for host in waves.iter().flatten() {
+                self.fleet.require_variables(host)?;
+                if self.allows_lockout(&HostScope::of_host(&self.fleet, host))? {
+                    self.access_changes.allow_lockout(host);
+                }
             }
-        }
-        let warnings = GroupedWarnings::default();
-        let mut ledgers: Vec<LedgerOrphans> = Vec::new();
-        for hosts in waves.iter().take_while(|_| !self.stopped()) {
-            self.observer.observe(&Event::PlayStarted {
-                play: "destroy".into(),
-                hosts: hosts.clone(),
-                free: false,
-                checks: !self.live,
-                wave: None,
-            });
-            let removals =
-                hosts.iter().map(|host| self.destroy_host(destroy, options, host, &warnings));
-            ledgers.extend(futures::future::join_all(removals).await.into_iter().flatten());
-        }
-        warnings.emit(self);
-        if !self.live && !ledgers.is_empty() {
-            self.warn_if_unrecorded(destroy, &ledgers);
-        }
-        Ok(())
+            let warnings = GroupedWarnings::default();
+            let mut ledgers: Vec<LedgerOrphans> = Vec::new();
+            for hosts in waves.iter().take_while(|_| !self.stopped()) {
+                self.observer.observe(&Event::PlayStarted {
+                    play: "destroy".into(),
+                    hosts: hosts.clone(),
+                    free: false,
+                    checks: !self.live,
+                    wave: None,
+                });
+                let removals =
+                    hosts.iter().map(|host| self.destroy_host(destroy, options, host, &warnings));
+                ledgers.extend(futures::future::join_all(removals).await.into_iter().flatten());
+            }
+            warnings.emit(self);
+            if !self.live && !ledgers.is_empty() {
+                self.warn_if_unrecorded(destroy, &ledgers);
+            }
+            Ok(())
+        })
     }
 
     /// Removes a host's resources, and returns what its ledgers listed before that.

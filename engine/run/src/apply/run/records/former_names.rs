@@ -6,6 +6,7 @@ use crate::apply::run::Run;
 use crate::apply::run::grouped_warnings::GroupedWarnings;
 use crate::apply::run::progress::HostExit;
 use crate::apply::run::redaction::Redactor;
+use futures::future::BoxFuture;
 use host::ledger::{Commit, Inspection, Orphan, Query, RunReport};
 use indexmap::IndexSet;
 use inventory::Inventory;
@@ -94,23 +95,27 @@ impl Run {
 
     /// Does the part of `recognise` that must happen before the run is recorded. Usually that is
     /// only sending the queries, so that they share a round trip with the recording.
-    pub async fn begin_recognising(&self) -> PendingAnswers {
-        if self.stopped() || self.settings.project.is_none() {
-            return PendingAnswers::default();
-        }
-        let hosts = self.progress.counts().into_iter().map(async |(host, ..)| {
-            self.inspect_host_ledgers(&host).await.map(|responses| (host, responses))
-        });
-        PendingAnswers(futures::future::join_all(hosts).await.into_iter().flatten().collect())
+    pub fn begin_recognising(&self) -> BoxFuture<'_, PendingAnswers> {
+        Box::pin(async move {
+            if self.stopped() || self.settings.project.is_none() {
+                return PendingAnswers::default();
+            }
+            let hosts = self.progress.counts().into_iter().map(async |(host, ..)| {
+                self.inspect_host_ledgers(&host).await.map(|responses| (host, responses))
+            });
+            PendingAnswers(futures::future::join_all(hosts).await.into_iter().flatten().collect())
+        })
     }
 
     /// Waits for the answers left pending by `begin_recognising`, and reports uncertain matches.
-    pub async fn finish_recognising(&self, pending: PendingAnswers) {
-        for (host, responses) in pending.0 {
-            let ledger_inspections = inspections(&host, responses).await;
-            self.note_inspections(&host, &ledger_inspections, self.live).await;
-        }
-        self.records.former_names.rename_warnings.emit(self);
+    pub fn finish_recognising(&self, pending: PendingAnswers) -> BoxFuture<'_, ()> {
+        Box::pin(async move {
+            for (host, responses) in pending.0 {
+                let ledger_inspections = inspections(&host, responses).await;
+                self.note_inspections(&host, &ledger_inspections, self.live).await;
+            }
+            self.records.former_names.rename_warnings.emit(self);
+        })
     }
 
     /// Returns the resources that remain on hosts although they are no longer declared.

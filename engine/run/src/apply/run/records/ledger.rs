@@ -3,6 +3,7 @@
 use crate::apply::run::progress::HostExit;
 use crate::apply::run::settings::ReviewedPlan;
 use crate::apply::run::{Run, emit_warning};
+use futures::future::BoxFuture;
 use host::ledger::Query;
 use indexmap::IndexSet;
 use language::diagnostic::{Diagnostic, Kind};
@@ -334,38 +335,40 @@ impl Run {
 
     /// Renames a project in the hosts' ledgers, or removes it if `new_name` is `None`. Returns the
     /// number of its tasks on each host, summed over the login user and the `become` user.
-    pub async fn rename_project(
-        &self,
-        hosts: &[String],
-        project: &str,
-        new_name: Option<&str>,
-    ) -> Vec<(String, language::diagnostic::Result<usize>)> {
-        let rename_on_host = async |host: &String| {
-            let rename = async {
-                let (connection, user) = self.connection_and_user(host)?;
-                let _permit = self.limits.forks.acquire().await;
-                let count =
-                    self.remotes.rename_project(&connection, None, project, new_name).await?;
-                // Also rename what plays did as root, even if the command line does not enable
-                // `become`.
-                let Some(become_user) =
-                    user.clone().or_else(|| self.configured_become_user(host).ok())
-                else {
-                    return Ok(count);
+    pub fn rename_project<'a>(
+        &'a self,
+        hosts: &'a [String],
+        project: &'a str,
+        new_name: Option<&'a str>,
+    ) -> BoxFuture<'a, Vec<(String, language::diagnostic::Result<usize>)>> {
+        Box::pin(async move {
+            let rename_on_host = async |host: &String| {
+                let rename = async {
+                    let (connection, user) = self.connection_and_user(host)?;
+                    let _permit = self.limits.forks.acquire().await;
+                    let count =
+                        self.remotes.rename_project(&connection, None, project, new_name).await?;
+                    // Also rename what plays did as root, even if the command line does not enable
+                    // `become`.
+                    let Some(become_user) =
+                        user.clone().or_else(|| self.configured_become_user(host).ok())
+                    else {
+                        return Ok(count);
+                    };
+                    match self
+                        .remotes
+                        .rename_project(&connection, Some(&become_user), project, new_name)
+                        .await
+                    {
+                        Ok(become_count) => Ok(count + become_count),
+                        Err(error) if user.is_some() => Err(error),
+                        Err(_) => Ok(count),
+                    }
                 };
-                match self
-                    .remotes
-                    .rename_project(&connection, Some(&become_user), project, new_name)
-                    .await
-                {
-                    Ok(become_count) => Ok(count + become_count),
-                    Err(error) if user.is_some() => Err(error),
-                    Err(_) => Ok(count),
-                }
+                (host.clone(), rename.await)
             };
-            (host.clone(), rename.await)
-        };
-        futures::future::join_all(hosts.iter().map(rename_on_host)).await
+            futures::future::join_all(hosts.iter().map(rename_on_host)).await
+        })
     }
 
     /// Sends a host's agents what they need to record the run.
@@ -398,22 +401,26 @@ impl Run {
 
     /// Records the end of this run in its hosts' ledgers. If `is_complete` is true, nothing is left
     /// to do, and a saved plan is marked as fully applied.
-    pub async fn record_run_end(&self, is_complete: bool) {
-        let Some(run) = self.ledger_run() else { return };
-        futures::future::join_all(
-            run.hosts.iter().map(|host_run| self.send_report(&host_run.host)),
-        )
-        .await;
-        for warning in self.remotes.record_run_end(&run, is_complete).await {
-            self.warn(language::diagnostic::Diagnostic::input(warning));
-        }
-        let Some(plan) = self.more_settings.plan.as_ref().filter(|_| is_complete) else { return };
-        let (name, hosts) = (plan.name(), self.progress.counts());
-        let finish = async |host: &str| {
-            let (connection, _) = self.connection_and_user(host).ok()?;
-            // If this fails, applying the plan again is still refused.
-            self.remotes.finish_plan(&connection, &name).await.ok()
-        };
-        futures::future::join_all(hosts.iter().map(|(host, ..)| finish(host))).await;
+    pub fn record_run_end(&self, is_complete: bool) -> BoxFuture<'_, ()> {
+        Box::pin(async move {
+            let Some(run) = self.ledger_run() else { return };
+            futures::future::join_all(
+                run.hosts.iter().map(|host_run| self.send_report(&host_run.host)),
+            )
+            .await;
+            for warning in self.remotes.record_run_end(&run, is_complete).await {
+                self.warn(language::diagnostic::Diagnostic::input(warning));
+            }
+            let Some(plan) = self.more_settings.plan.as_ref().filter(|_| is_complete) else {
+                return;
+            };
+            let (name, hosts) = (plan.name(), self.progress.counts());
+            let finish = async |host: &str| {
+                let (connection, _) = self.connection_and_user(host).ok()?;
+                // If this fails, applying the plan again is still refused.
+                self.remotes.finish_plan(&connection, &name).await.ok()
+            };
+            futures::future::join_all(hosts.iter().map(|(host, ..)| finish(host))).await;
+        })
     }
 }
