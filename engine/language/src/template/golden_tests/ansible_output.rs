@@ -244,6 +244,20 @@ fn stored_passwords_are_reused() {
 }
 
 #[test]
+fn unreadable_password_files_are_not_replaced() {
+    let directory = tempfile::tempdir().unwrap();
+    let file = directory.path().join("pw");
+    let template = format!("{{{{ lookup('password', '{}') }}}}", file.display());
+    let (latin1, utf16) = (b"caf\xe9\n".as_slice(), b"\xff\xfep\0w\0".as_slice());
+    for content in [latin1, utf16] {
+        std::fs::write(&file, content).unwrap();
+        let error = value(&template, &empty_scope()).unwrap_err();
+        assert!(format!("{error:?}").contains("UTF-8"), "{error:?}");
+        assert_eq!(std::fs::read(&file).unwrap(), content);
+    }
+}
+
+#[test]
 fn addresses_are_looked_up() {
     use std::io::{BufRead, BufReader, Write};
     let server = std::net::TcpListener::bind("127.0.0.1:0").unwrap();

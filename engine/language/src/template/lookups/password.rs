@@ -74,13 +74,7 @@ fn password(request: &Request<'_>, term: &str) -> Result<Value, Error> {
     if let Found::Open(reason) = planned::at(&path, true) {
         return Err(taint::unknown(&reason));
     }
-    let text = match planned::content(&path) {
-        _ if !is_persistent => None,
-        Ok(Some((text, _))) => String::from_utf8(text).ok(),
-        Ok(None) => std::fs::read_to_string(&path).ok(),
-        Err(_) => None,
-    };
-    let existing = text.as_deref().map(PasswordFile::parse);
+    let existing = if is_persistent { read_password_file(&path)? } else { None };
     let is_complete = existing.as_ref().is_some_and(|k| scheme.is_none() || k.salt.is_some());
     let is_plan = || {
         request.frame.is_prediction()
@@ -131,6 +125,20 @@ fn password(request: &Request<'_>, term: &str) -> Result<Value, Error> {
 fn playbook_dir(request: &Request<'_>) -> PathBuf {
     let folder = request.frame.lookup("playbook_dir").and_then(|d| d.as_str().map(PathBuf::from));
     folder.unwrap_or_default()
+}
+
+/// Reads a password file, or returns `None` if it does not exist. Any other failure is an error,
+/// because the caller would replace the stored password with a new one.
+fn read_password_file(path: &Path) -> Result<Option<PasswordFile>, Error> {
+    let text = planned::content(path).and_then(|planned| match planned {
+        Some((bytes, _)) => std::io::read_to_string(bytes.as_slice()),
+        None => std::fs::read_to_string(path),
+    });
+    match text {
+        Ok(text) => Ok(Some(PasswordFile::parse(&text))),
+        Err(error) if error.kind() == std::io::ErrorKind::NotFound => Ok(None),
+        Err(error) => Err(template_error(format!("cannot read {}: {error}", path.display()))),
+    }
 }
 
 /// Writes a password file atomically, creating its parent directories with mode 0700.
