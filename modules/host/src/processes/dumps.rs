@@ -4,6 +4,7 @@
 use crate::{Command, Host};
 use protocol::outcome::{Failure, ModuleError};
 use std::io::{Read, Seek, SeekFrom};
+use std::os::unix::fs::FileTypeExt;
 use std::path::Path;
 
 /// The header line and closing line that each dump program writes.
@@ -24,6 +25,10 @@ impl Host {
         file: &Path,
         unpack: Option<&str>,
     ) -> Result<(), ModuleError> {
+        // A pipe can be read only once, so the import would miss whatever this check read.
+        if file.metadata().is_ok_and(|metadata| metadata.file_type().is_fifo()) {
+            return Ok(());
+        }
         let (head, tail) = match unpack {
             None => head_and_tail(file)
                 .map_err(|e| ModuleError::failed(format!("cannot read {}: {e}", file.display())))?,
@@ -86,7 +91,6 @@ fn head_and_tail(file: &Path) -> std::io::Result<(String, String)> {
     };
     let head = read(&mut dump)?;
     let length = dump.metadata()?.len();
-    // A pipe cannot be seeked to its end.
     if !dump.metadata()?.is_file() {
         return Ok((String::new(), String::new()));
     }
@@ -97,6 +101,20 @@ fn head_and_tail(file: &Path) -> std::io::Result<(String, String)> {
 #[cfg(test)]
 mod tests {
     use crate::test_support::TestHost;
+
+    #[test]
+    fn a_dump_in_a_pipe_is_not_consumed() {
+        use std::io::Write;
+        use std::os::fd::AsRawFd;
+        for decompressor in [None, Some("cat")] {
+            let (reader, mut writer) = std::io::pipe().unwrap();
+            writer.write_all(b"SELECT 1;\n").unwrap();
+            drop(writer);
+            let path = format!("/proc/{}/fd/{}", std::process::id(), reader.as_raw_fd());
+            TestHost::new().host.require_whole_dump(path.as_ref(), decompressor).unwrap();
+            assert_eq!(std::io::read_to_string(reader).unwrap(), "SELECT 1;\n");
+        }
+    }
 
     #[test]
     fn truncated_dumps_are_detected() {
