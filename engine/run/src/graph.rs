@@ -44,7 +44,7 @@ pub struct Step {
 pub struct Found<T>(OnceLock<T>);
 
 impl<T> Found<T> {
-    /// Returns the cached value, computing it with `find` on the first call.
+    /// Returns the cached value, calling `compute` the first time.
     pub fn of(&self, find: impl FnOnce() -> T) -> &T {
         self.0.get_or_init(find)
     }

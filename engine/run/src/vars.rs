@@ -242,8 +242,7 @@ impl Fleet {
         self.warns_about_vars.store(true, Ordering::Relaxed);
     }
 
-    /// Emits the deprecation warning for a template that reads `vars`, if `warn_of_vars` has turned
-    /// it on.
+    /// Emits the deprecation warning for a template that reads `vars`, if that warning is enabled.
     pub(crate) fn warn_if_vars_deprecated(&self) {
         if self.warns_about_vars.load(Ordering::Relaxed) {
             self.loader.warn(Diagnostic::input(
@@ -320,7 +319,7 @@ impl Fleet {
     }
 
     /// Reads the `group_vars/` and `host_vars/` in a playbook's directory and switches to them.
-    /// Errors in individual files are deferred to `require_variables`.
+    /// Errors in individual files are deferred to `check_variable_files`.
     pub(crate) fn enter_playbook_dir(
         &self,
         dir: &std::path::Path,
@@ -448,6 +447,7 @@ impl Fleet {
             let existing = included.get(&name).filter(|_| self.options.merge);
             let node =
                 existing.map_or_else(|| node.clone(), |existing| merge::nodes(existing, &node));
+            // A plan may have listed the variable as uncertain, but it is now definitely set.
             write(&memory.open).mark_included(&name);
             included.insert(name, node);
         }
@@ -469,7 +469,8 @@ impl Fleet {
         self.note_change();
     }
 
-    /// Stores a variable from `set_fact` or `register`.
+    /// Stores a variable from `set_fact` or `register`, and removes it from the host's uncertain
+    /// variables (`open`).
     pub fn remember(&self, host: &str, name: &str, value: Value) {
         let memory = self.memory(host);
         write(&memory.set).insert(Value::str(name), value);

@@ -149,7 +149,7 @@ impl<'a> Api<'a> {
     /// after a given one.
     ///
     /// # Errors
-    /// As [`Api::walk`].
+    /// Same as [`Api::for_each_page`].
     pub fn pages(
         &self,
         path: &str,

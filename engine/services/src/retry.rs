@@ -24,8 +24,7 @@ pub fn ask(
     send_with_retries(request, environment, |_| false, is_throttled)
 }
 
-/// Sends a request with retries as `ask` does, but never retries a response that `is_final` accepts
-/// as final.
+/// Like `send_idempotent`, but never retries a response for which `is_final` returns true.
 pub(crate) fn send_with_retries(
     request: &Request,
     environment: &Environment,

@@ -74,7 +74,9 @@ pub fn decrypt_documents(documents: &[Value], environment: &Environment) -> Resu
 /// The rules that select which values must be encrypted.
 struct Rules {
     encrypted_only: bool,
+    /// `unencrypted_suffix` and `encrypted_suffix`, in that order.
     suffixes: [Option<String>; 2],
+    /// `unencrypted_regex` and `encrypted_regex`, in that order.
     patterns: [Option<fancy_regex::Regex>; 2],
 }
 
@@ -109,7 +111,8 @@ impl Rules {
         })
     }
 
-    /// Returns whether the value at `path` must be encrypted. Later rules take precedence.
+    /// Returns whether the value at `path` must be encrypted. The rules are `unencrypted_suffix`,
+    /// `encrypted_suffix`, `unencrypted_regex` and `encrypted_regex`; later ones take precedence.
     fn requires_encryption(&self, path: &[String]) -> bool {
         let has_suffix = |suffix: &String| path.iter().any(|name| name.ends_with(suffix.as_str()));
         let matches_pattern = |pattern: &fancy_regex::Regex| {

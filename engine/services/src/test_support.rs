@@ -4,7 +4,7 @@
 use std::io::{BufRead, BufReader, Read, Write};
 use std::sync::{Arc, Mutex};
 
-/// Starts a service that responds with `answer(target, body)`. Returns its URL and a log of the
+/// Starts a service that responds with `handler(target, body)`. Returns its URL and a log of the
 /// requests it receives.
 pub fn serve(
     handler: impl Fn(&str, &str) -> (u16, String) + Send + 'static,

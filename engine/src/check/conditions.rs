@@ -24,6 +24,7 @@ fn is_boolean_word(text: &str) -> bool {
 }
 
 /// Returns the type of a value, or `None` if it is a boolean or only known at run time.
+/// `Kind::Word` is a string that stands for a boolean, such as `"yes"`.
 fn kind_of(value: &Node) -> Option<Kind> {
     match value.data() {
         Data::Int(_) | Data::Float(_) => Some(Kind::Number),

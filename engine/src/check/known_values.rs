@@ -17,7 +17,8 @@ const PURE_FILTERS: &str = "basename bool d default defined dict2items dirname f
     splitext string ternary trim undefined unique upper";
 const LOOKUP_FUNCTIONS: [&str; 3] = ["lookup", "query", "q"];
 
-/// Each loop item costs one render and one search per file name in its task.
+/// The maximum number of loop items to check. Each costs one render and one search per file name in
+/// its task.
 const MAX_ITEMS: usize = 1000;
 
 /// The variables needed to render a template without a host.
@@ -37,6 +38,7 @@ impl Scope for KnownValues {
         Vec::new()
     }
 
+    /// Returns false: no task runs during a check, so earlier steps never count as finished.
     fn is_over(&self) -> bool {
         false
     }
@@ -128,8 +130,8 @@ impl Walk<'_> {
         (items.len() <= MAX_ITEMS).then_some(items)
     }
 
-    /// Returns `None` for secrets, which findings must not quote, and for errors, which other
-    /// checks or the run report.
+    /// Renders a node without a host. Returns `None` for secrets, which findings must not quote,
+    /// and for errors, which other checks or the run report.
     fn render(&self, node: &Node, known: KnownValues) -> Option<Value> {
         let scope: Arc<dyn Scope> = Arc::new(known);
         self.templates.value(node, &scope).ok().filter(|value| !value.has_secret())

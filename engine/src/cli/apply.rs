@@ -446,6 +446,7 @@ impl Apply {
             Err(errors) => errors.iter().any(|error| error.kind == Kind::Applied),
         };
         if fully_applied {
+            // `whole` records that the plan was applied in full.
             let extras = Extras { whole: true, ..extras };
             saved::update_plan_file(path, &applied_plan, &extras, &annotations)?;
         }
@@ -585,7 +586,7 @@ enum Consent {
 }
 
 impl Consent {
-    /// Returns the consent to a plan that was just made.
+    /// Returns the approval of a plan that was just made, as opposed to a saved one.
     fn of(is_confirmed: bool) -> Consent {
         if is_confirmed { Consent::Confirmed } else { Consent::Unconfirmed }
     }
@@ -642,7 +643,7 @@ pub(super) async fn run_apply(
 fn final_summary(run: &Run, live: &Live) -> String {
     let counts: Vec<_> =
         run.progress.counts().into_iter().map(|(host, counts, _)| (host, counts)).collect();
-    // With `--target`, the tasks that were not selected are not unfinished work.
+    // With `--target` (`aims`), the tasks that were not selected are not unfinished work.
     let unfinished =
         if run.settings.aims.is_empty() { run.progress.unfinished_hosts() } else { Vec::new() };
     let unfinished = resume_hint::render(&unfinished, Paint::stderr());

@@ -140,8 +140,9 @@ impl Diff {
         })
     }
 
-    /// Reads the vault passwords that the command line names. Those that `ansible.cfg` or the
-    /// environment name are left alone, so that a branch never gets one by default.
+    /// Reads the vault passwords specified on the command line. Password sources in `ansible.cfg`
+    /// or the environment are ignored, so that an untrusted branch never gets a password by
+    /// default.
     fn read_passwords(&self, repository: &Path) -> Result<Vec<Secret>, Vec<Diagnostic>> {
         let vault = &self.hosts.vault;
         let mut password_sources: Vec<Wanted> =

@@ -24,8 +24,8 @@ pub(super) fn stdout_error() -> Option<Diagnostic> {
     )
 }
 
-/// Prints clap's help or usage error, and returns the exit code: `usage` for an error, and success
-/// for help unless it could not be printed.
+/// Prints clap's help or usage error, and returns the exit code: `usage_exit_code` for an error,
+/// and success for help unless it could not be printed.
 pub(super) fn report_clap_error(error: &clap::Error, usage: u8) -> ExitCode {
     let (is_usage_error, text) = (error.use_stderr(), error.render());
     let paint = if is_usage_error { Paint::stderr() } else { Paint::stdout() };

@@ -151,8 +151,8 @@ pub(super) fn format_commit_line(extras: &Extras) -> String {
     extras.commits.sentence().map(|text| format!("{}\n", legible::line(&text))).unwrap_or_default()
 }
 
-/// Returns a copy of the plan without the causes of its failures, if the reader also sees stderr,
-/// where they follow in full. Returns `None` if the plan can be printed as it is.
+/// Returns a copy of the plan without failure reasons if stdout and stderr are merged, because
+/// stderr then repeats them in full. Returns `None` if the plan can be printed unchanged.
 pub(super) fn without_repeated_failures(plan: &plan::Plan) -> Option<plan::Plan> {
     let totals = plan.totals();
     if totals.failed + totals.unreachable == 0 || !streams_are_merged() {

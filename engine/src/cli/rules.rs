@@ -136,7 +136,7 @@ impl<'a> InventoryRules<'a> {
     /// true if there was one.
     ///
     /// # Errors
-    /// As for [`InventoryRules::of_host`].
+    /// Same as [`InventoryRules::for_host`].
     pub(super) fn report_first_violation(
         &mut self,
         hosts: &[impl AsRef<str>],

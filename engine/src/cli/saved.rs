@@ -207,7 +207,7 @@ pub(super) struct ReviewedPlan {
     pub(super) session: Session,
     /// Hosts whose state no longer matches the reviewed plan.
     pub(super) stale: Vec<String>,
-    /// For the plan of an undo: its scope, and what it could not revert now.
+    /// For an undo plan: its scope, and a summary of what can no longer be reverted.
     pub(super) undo: Option<(Arc<Undo>, UndoSummary)>,
 }
 
@@ -477,8 +477,8 @@ fn restore_options(
     Ok((hosts, playbook, connection))
 }
 
-/// Checks that the inline extra variables match the plan's. They may be secrets, so the plan does
-/// not store them and they must be passed again.
+/// Checks that the inline extra variables match the plan's. They may be secrets, so the plan stores
+/// only their fingerprint (`seal`) and they must be passed again.
 fn check_extra_vars(
     command: &Command,
     passed_vars: &[String],

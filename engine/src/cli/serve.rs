@@ -264,7 +264,8 @@ impl Server {
     }
 }
 
-/// Prints a line of a job's output to stderr, prefixed with the job's name, if `shown` is true.
+/// Prints a line of a job's output to stderr, prefixed with the job's name, if `is_enabled` is
+/// true.
 fn print_job_line(job: &str, line: &str, shown: bool) {
     if shown {
         eprint(&format!("{job}: {line}\n"));

@@ -94,11 +94,11 @@ impl Test {
         for (description, step) in steps.into_iter().take(if self.keep { 3 } else { 4 }) {
             match step(&mut test_run)? {
                 Ok(details) => {
-                    let line = format!("{}  {description}{details}\n", paint.green("kept  "));
+                    let line = format!("{}  {description}{details}\n", paint.green("passed"));
                     print(&wrap::for_stdout(&line));
                 }
                 Err(reason) => {
-                    print(&format!("{}  {description}\n{reason}\n", paint.red("broken")));
+                    print(&format!("{}  {description}\n{reason}\n", paint.red("failed")));
                     return Ok(EXIT_FAILED);
                 }
             }

@@ -1,5 +1,6 @@
-//! The only path to stdout and stderr. Text is escaped by [`super::legible`], and a write error
-//! never aborts the current operation. Callers that print a result check [`write_error`] at the end.
+//! The only path to stdout and stderr. Text is escaped by [`super::escape`], and a write error
+//! never aborts the current operation. Callers that print a result check [`stdout_write_error`] at
+//! the end.
 
 use super::legible::{escape_controls, json};
 use super::paint::Paint;

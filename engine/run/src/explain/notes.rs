@@ -10,6 +10,8 @@ use std::sync::Mutex;
 pub(crate) struct Notes(Mutex<IndexSet<String>>);
 
 impl Notes {
+    /// Adds a note, with the internal IDs of unknown values replaced by descriptions of their
+    /// causes.
     pub(crate) fn add(&self, note: String) {
         lock(&self.0).insert(without_identities(&note));
     }

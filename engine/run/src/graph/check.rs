@@ -34,7 +34,7 @@ pub(crate) fn stray_text(task: &Task) -> Diagnostic {
     let error = Diagnostic::input(format!("`{}` takes no free text", action.module))
         .at(place)
         .label("not `name=value`");
-    let error = error.hint("write the arguments as a dictionary, or put the value into quotes");
+    let error = error.hint("write the arguments as a dictionary, or quote the value");
     let module = if action.module.contains('.') {
         action.module.clone()
     } else {
@@ -139,7 +139,7 @@ pub fn refused_unless_omitted(task: &Task) -> Option<Diagnostic> {
     let args = task.action.args.iter().filter(|(_, value)| may_be_omitted(value));
     let given: Map = args.map(|(name, value)| (Value::str(name), value.raw())).collect();
     let error = refuse_unknown(module.name, &given, (module.arguments)()).err()?;
-    Some(located_error(task, error).note("the task fails once its value is not omitted"))
+    Some(located_error(task, error).note("the task fails unless this argument evaluates to `omit`"))
 }
 
 /// Returns true if a value is a template that mentions `omit`.
@@ -216,8 +216,8 @@ fn action_argument_error(
     Some(ArgumentError { argument: None, message, hint: None, familiar: ansible_message })
 }
 
-/// Returns the first error in the arguments `given` to a module. With `has_defaults`, only unknown
-/// names are reported. Templated values are not checked.
+/// Returns the first error in a module's `args`. With `has_defaults`, only unknown names are
+/// reported. Templated values are not checked.
 fn module_argument_error(
     module: &Module,
     given: &Map,
@@ -319,6 +319,7 @@ fn located_error(task: &Task, error: ArgumentError) -> Diagnostic {
         )],
         None => error.hint.into_iter().collect(),
     };
+    // Keep Ansible's wording of the error, which playbooks may match on.
     diagnostic.said = error.familiar;
     diagnostic
 }

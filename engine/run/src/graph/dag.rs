@@ -106,7 +106,7 @@ pub type Tails = IndexMap<Arc<str>, NodeIndex>;
 /// Steps and the hosts that run them together.
 pub type Fragment = (Vec<Arc<Step>>, Hosts);
 
-/// Adds steps for hosts, after the node `entry` if it is given. Returns the last node of each host.
+/// Adds steps for hosts, after `entry_node` if it is given. Returns the last node of each host.
 pub fn append(
     dag: &mut Dag,
     fragments: &[Fragment],
@@ -204,8 +204,9 @@ struct GraphBuilder<'a> {
 }
 
 impl GraphBuilder<'_> {
-    /// Adds the nodes of one step for these hosts, with the barriers that it needs before and after
-    /// it.
+    /// Adds the nodes of one step for these hosts, with the barriers that it needs. An include or
+    /// handler flush gets an `Unfold` node, at which it is expanded during the run. If the step's
+    /// failure may end the play for all hosts, they wait for each other at a `Meet` node after it.
     fn add(&mut self, step: &Arc<Step>) {
         let linear = self.order.strategy == Strategy::Linear;
         let all_hosts = || self.hosts.clone();
@@ -246,6 +247,7 @@ impl GraphBuilder<'_> {
         let observes =
             affects_other_hosts || needs.others || needs.files && self.controller_files_dirty;
         let last_step_observes = std::mem::replace(&mut self.last_step_observes, observes);
+        // `here` means that a host may be the controller, so any step may change its files.
         self.controller_files_dirty = self.controller_files_dirty && !observes
             || affects_other_hosts
             || step.is_include()

@@ -79,7 +79,8 @@ pub struct Dependencies {
 }
 
 impl Dependencies {
-    /// Indexes the template identifiers in inventory and command-line variables.
+    /// Indexes the template identifiers in inventory and command-line variables, and records in
+    /// `here` whether any host may be the controller.
     pub fn of(fleet: &Fleet) -> Dependencies {
         let mut index = Dependencies::default();
         let playbook_vars = read(&fleet.playbook_vars).clone();
@@ -127,6 +128,7 @@ impl Dependencies {
     pub fn index_variables(&mut self, steps: &[Arc<Step>]) {
         let mut seen = HashSet::new();
         for context in steps.iter().map(|step| &step.context) {
+            // A `connection` keyword may make a host the controller.
             self.here |= context.others.contains_key("connection");
             for vars in context
                 .vars

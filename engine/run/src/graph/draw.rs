@@ -144,6 +144,7 @@ fn mermaid_text(text: &str) -> String {
     )
 }
 
+/// The width and height of a node in the SVG, in pixels.
 const BOX: (usize, usize) = (220, 30);
 const GAP: (usize, usize) = (24, 22);
 const MARGIN: usize = 20;

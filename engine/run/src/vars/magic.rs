@@ -237,7 +237,8 @@ pub(super) fn connection_default(scope: &Levels, name: &str) -> Option<Binding> 
         "ansible_host" | "ansible_ssh_host" => {
             value(if is_implicit_host() { "127.0.0.1" } else { host })
         }
-        // The code that resolves the login reads the keyword itself, after the variables.
+        // `as_told` marks the scope for connection settings. The code that resolves those reads the
+        // `remote_user` keyword itself, after the variables.
         "ansible_user" | "ansible_ssh_user" if !scope.as_told => {
             let keyword = scope.context.as_ref().and_then(|context| context.nearest("remote_user"));
             match keyword.filter(|node| {

@@ -64,7 +64,7 @@ impl Prediction {
         write(&self.variables).insert(name.to_owned());
     }
 
-    /// Marks the tasks of the include with this path as dependent.
+    /// Marks the tasks of the include with this path as dependent on `ansible_check_mode`.
     pub(crate) fn add_include(&self, path: &str) {
         let (prefix, mut includes) = (format!("{path}["), write(&self.includes));
         if !includes.iter().any(|known| prefix.starts_with(known)) {

@@ -123,8 +123,8 @@ impl HostScope {
         self.with(|levels| levels.module = Some(module.into()))
     }
 
-    /// Returns the scope for values that control where and as which user tasks run. In it, facts do
-    /// not override the user's variables.
+    /// Returns the scope for values that control where and as which user tasks run. It has
+    /// `as_told` set, so facts do not override the user's variables.
     #[must_use]
     pub fn for_connection(&self) -> HostScope {
         if self.0.as_told {
@@ -419,6 +419,7 @@ impl Scope for Levels {
     }
 
     fn names(&self) -> Vec<String> {
+        // Unfinished steps may add names, so this invalidates a speculative evaluation.
         self.is_over();
         let mut names: Vec<String> = magic::NAMES.iter().map(|n| n.to_string()).collect();
         names.extend(self.fleet.extra.keys().cloned());

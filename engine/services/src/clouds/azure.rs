@@ -44,7 +44,7 @@ pub struct Chosen {
     pub source: Option<String>,
     /// The profile to use from the credentials file.
     pub profile: Option<String>,
-    /// Explicitly set options, keyed by the names in [`FIELDS`].
+    /// Explicitly set options, keyed by the names in [`AUTH_OPTIONS`].
     pub fields: HashMap<&'static str, String>,
 }
 
@@ -181,7 +181,7 @@ impl<'a> Account<'a> {
         Ok(Account { fields, auth_method, active_subscription, cloud, environment })
     }
 
-    /// Returns a credential setting by its name in `FIELDS`.
+    /// Returns a credential setting by its name in `AUTH_OPTIONS`.
     fn field(&self, name: &str) -> Option<&str> {
         self.fields.get(name).map(String::as_str)
     }

@@ -322,7 +322,7 @@ impl Options {
 /// parser error.
 ///
 /// The released `Kind` enum cannot get another variant. This therefore uses Ansible's wording of
-/// the error, which never changes because playbooks match on it.
+/// the error (`said`), which never changes because playbooks match on it.
 fn is_missing_file_error(error: &Diagnostic) -> bool {
     let phrases = [
         "was not found in",

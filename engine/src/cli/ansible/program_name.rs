@@ -94,8 +94,8 @@ fn run_parsed<T>(
     }
 }
 
-/// Formats an error as plain text in Ansible's wording, with its location, notes and hints but no
-/// source excerpt.
+/// Formats an error as plain text, with its location, notes and hints but no source excerpt. Uses
+/// Ansible's wording (`said`) if the error has it.
 pub(super) fn format_error(error: &Diagnostic) -> String {
     let mut text = error.said.clone().unwrap_or_else(|| error.summary.clone());
     if let Some(place) = &error.place {

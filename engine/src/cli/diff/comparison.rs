@@ -296,8 +296,8 @@ impl<'a> Access<'a> {
         Ok(Access { revisions, project, untracked, shared, outside })
     }
 
-    /// Makes the files readable that the options and the environment name, and adjusts their paths.
-    /// Returns the environment of the evaluation.
+    /// Makes the files specified in the options and the environment readable, and rewrites their
+    /// paths for the sandbox. Returns the environment variables for the evaluation.
     fn grant_named_paths(&mut self, request: &mut Request) -> Vec<(&'static str, OsString)> {
         for source in request.inventory.iter_mut().filter(|source| !inventory::is_list(source)) {
             *source = self.grant_with_variables(source);
@@ -322,7 +322,7 @@ impl<'a> Access<'a> {
         environment
     }
 
-    /// Like `grant`, and also for the variable files next to an inventory.
+    /// Like `grant`, but also makes the adjacent `group_vars` and `host_vars` readable.
     fn grant_with_variables(&mut self, path: &str) -> String {
         for name in ["group_vars", "host_vars"] {
             self.grant(&Path::new(path).with_file_name(name));

@@ -30,6 +30,7 @@ impl Observer for Warnings {
         }
     }
 
+    /// Returns false, because the return values of tasks are not needed.
     fn is_curious(&self) -> bool {
         false
     }
@@ -40,8 +41,8 @@ fn pipe_error(error: impl Into<io::Error>) -> Vec<Diagnostic> {
     vec![Diagnostic::new(Kind::System, summary).note(error.into().to_string())]
 }
 
-/// Reads a [`Request`] from standard input, evaluates the project in the working directory, and
-/// writes a [`ProjectSummary`] and the declarations to standard output.
+/// Reads an [`EvaluationRequest`] from standard input, evaluates the project in the working
+/// directory, and writes a [`ProjectSummary`] and the declarations to standard output.
 pub(in crate::cli) fn evaluate() -> CommandResult {
     let request: Request = serde_json::from_reader(io::stdin().lock()).map_err(pipe_error)?;
     let mut out = File::from(io::stdout().as_fd().try_clone_to_owned().map_err(pipe_error)?);

@@ -67,7 +67,8 @@ impl Repository {
         Ok(String::from_utf8_lossy(&id).trim().to_owned())
     }
 
-    /// Lists files. `object_column` says which word of a line is the object's ID.
+    /// Runs a git command that lists files, and parses its output. `object_column` is the index of
+    /// the column with the object ID.
     fn entries(&self, arguments: &[&str], object_column: usize) -> io::Result<Vec<Entry>> {
         let parse = |line: &[u8]| {
             let tab = line.iter().position(|byte| *byte == b'\t')?;

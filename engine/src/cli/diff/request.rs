@@ -36,7 +36,7 @@ pub(in crate::cli) struct Request {
 }
 
 impl Request {
-    /// Takes the options that affect what a project declares.
+    /// Creates a request from the options that affect what a project declares.
     pub(in crate::cli) fn new(
         hosts: &InventoryOptions,
         playbook: &PlaybookOptions,

@@ -99,7 +99,8 @@ impl Check {
     }
 }
 
-/// Prints the findings and a summary line to stdout.
+/// Prints the findings, the variables that the caller must define (`wanted`) and a summary line to
+/// stdout.
 fn print_report(report: &Report) {
     let colour = Paint::stdout().colour;
     for finding in &report.findings {

@@ -189,7 +189,8 @@ fn without_partly_checked(plan: &Plan, gaps: &DriftGaps) -> Plan {
     plan
 }
 
-/// Counts the drifted resources, the pending handlers, and the hosts whose drift is unknown.
+/// Formats the summary line: the numbers of drifted resources, pending handlers, and hosts whose
+/// drift is unknown. `has_diff_lines` adds a legend for `-` and `+`.
 fn format_summary(plan: &Plan, gaps: &DriftGaps, shows_lines: bool) -> String {
     let unknown = &gaps.unknown_hosts;
     let changes = |host| plan.of_host(host).flat_map(|(_, row)| &row.changes);

@@ -148,6 +148,7 @@ fn format_host_runs(
             line(&run.by),
             count_labels.join(", ")
         );
+        // `set` is the run in which the task last changed something.
         let tasks = user_ledgers
             .iter()
             .flat_map(|user_ledgers| &user_ledgers.content.ledger.tasks)

@@ -1,4 +1,4 @@
-//! `--policy`: has an external program judge a plan.
+//! `--policy`: runs an external program that accepts or rejects a plan.
 
 use language::files::checkout;
 use plan::rules::Verdict;
@@ -6,7 +6,7 @@ use std::io::{Read, Seek, Write};
 use std::path::Path;
 use std::process::{Command, ExitStatus};
 
-/// The rest of a policy's output is dropped.
+/// The maximum amount of a policy's output that is kept.
 const MAX_OUTPUT_BYTES: usize = 256 << 10;
 
 /// Runs a shell command with the plan's JSON as its standard input. Only exit code 0 accepts the

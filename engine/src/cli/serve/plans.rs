@@ -45,7 +45,7 @@ impl Server {
         highest_exit_code
     }
 
-    /// Applies one plan, files it according to the outcome, and returns the exit code.
+    /// Applies one plan, moves it to the directory for its outcome, and returns the exit code.
     async fn apply_saved_plan(&self, job: &str, folder: &Path, plan: &Path) -> io::Result<u8> {
         let claimed_path = std::path::absolute(plan.with_added_extension(APPLYING_EXTENSION))?;
         fs::rename(plan, &claimed_path)?;
@@ -107,7 +107,7 @@ fn can_be_resumed(path: &Path) -> bool {
 }
 
 /// Moves a plan to `preferred_path`, or to `NAME-1.json` and so on if that exists. Those names sort
-/// before `NAME.json`, so a plan that is retried keeps its turn.
+/// before `NAME.json`, so a plan that is retried is still applied first.
 fn move_to_free_name(from: &Path, preferred_path: &Path) -> io::Result<()> {
     let stem = preferred_path.file_stem().unwrap_or_default().to_string_lossy();
     let (mut target, mut number) = (preferred_path.to_owned(), 0_u64);

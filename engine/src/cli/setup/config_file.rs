@@ -28,7 +28,8 @@ pub(super) fn find() -> Option<PathBuf> {
         .or_else(|| fallbacks.into_iter().flatten().find(|path| path.is_file()))
 }
 
-/// `ANSIBLE_CONFIG` names a file, or the directory that contains `ansible.cfg`.
+/// Returns the file that `ANSIBLE_CONFIG` specifies, directly or as the directory that contains
+/// `ansible.cfg`. Warns and returns `None` if it does not exist.
 fn named_by_environment(home: Option<&Path>) -> Option<PathBuf> {
     let named =
         PathBuf::from(std::env::var_os("ANSIBLE_CONFIG").filter(|value| !value.is_empty())?);

@@ -106,6 +106,8 @@ impl Session {
         playbook.playbooks.iter().for_each(|path| playbook::library::use_collection_around(path));
         let mut session = Session::build(hosts, playbook, connection, diff, &config)?;
         session.settings.project = Some(project.name);
+        // The project's former names and this clone's identity let hosts match it to their existing
+        // records.
         session.more_settings.formerly = project.formerly;
         session.more_settings.clone = project.clone;
         session.more_settings.playbook = playbook.playbooks.first().cloned();
@@ -377,6 +379,7 @@ impl Session {
         self.settings.whole = false;
         (self.settings.prune, self.settings.start_at) = (None, None);
         (self.more_settings.plan, self.more_settings.playbook) = (None, None);
+        // `aims` holds the `--target` filters.
         self.settings.aims.clear();
         self.disable_prompts();
     }
@@ -433,7 +436,8 @@ impl Session {
     }
 
     /// Records this process's command line and working directory, so that another controller can
-    /// take over the run if this machine fails.
+    /// take over the run if this machine fails. The command line is incomplete (not `is_whole`) if
+    /// the user also entered something at a prompt.
     pub(crate) fn record_command_for_takeover(&mut self) {
         let arguments =
             std::env::args_os().skip(1).map(|argument| argument.into_string().ok()).collect();
@@ -464,16 +468,16 @@ impl Session {
         self.settings.lock_timeout = std::time::Duration::from_secs(seconds);
     }
 
-    /// Stops hosts from updating their ledgers (their records of applied tasks) and from persisting
-    /// pending handlers, for one-off runs.
+    /// For one-off runs: stops hosts from updating their ledgers and from persisting pending
+    /// handlers (`remembers`).
     pub(crate) fn disable_ledger(&mut self) {
         self.settings.remembers = false;
         self.settings.project = None;
     }
 
     /// Switches to Ansible's behaviour: hosts run tasks in lockstep, check mode does not simulate
-    /// the changes of earlier tasks, and prompted values are not secret. Hosts keep no ledger
-    /// (their record of applied tasks) unless `keeps_ledger` is true.
+    /// the changes of earlier tasks (`forgetful`), and prompted values are not redacted (`covers`).
+    /// Hosts keep no ledger unless `keeps_ledger` is true.
     pub(crate) fn use_ansible_behaviour(&mut self, keeps_ledger: bool) {
         self.settings.lockstep = true;
         self.settings.forgetful = true;
@@ -509,8 +513,8 @@ impl Session {
         start_callbacks(&Config::read(), &run_info).map(JobEventEmitter::new)
     }
 
-    /// Creates a run that reports to `observer`, without starting it: an apply if `live`, or else a
-    /// run in check mode.
+    /// Creates a run that reports to `observer`, without starting it: an apply if `is_apply`, or
+    /// else a run in check mode.
     pub(crate) fn run(
         &self,
         live: bool,

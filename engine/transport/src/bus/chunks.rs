@@ -20,8 +20,8 @@ pub(super) struct SentChunks {
 }
 
 impl SentChunks {
-    /// Deduplicates data for sending: returns a back-reference if the worker still has the same
-    /// bytes cached, else the bytes themselves.
+    /// Returns a back-reference (`Again`) if the worker still has the same bytes cached, and
+    /// otherwise the bytes themselves.
     pub(super) fn piece(&mut self, data: Vec<u8>) -> Piece {
         if data.len() < MIN_CACHED_BYTES {
             return Piece::New(data);
@@ -52,8 +52,8 @@ pub(super) struct ReceivedChunks {
 }
 
 impl ReceivedChunks {
-    /// Returns the bytes of a piece, caching large new ones and resolving back-references. Returns
-    /// `None` for a reference that is not in the cache.
+    /// Returns the bytes of a chunk, caching large new ones and resolving back-references
+    /// (`Again`). Returns `None` for a reference that is not in the cache.
     pub(super) fn bytes(&mut self, piece: Piece) -> Option<Vec<u8>> {
         match piece {
             Piece::Again(number) => {

@@ -8,7 +8,8 @@ use futures::future::BoxFuture;
 use language::diagnostic::{Diagnostic, Kind, Result};
 use std::time::Duration;
 
-/// The oldest NATS server that reports a missing subscriber, by which tunnels notice a dead peer.
+/// The oldest NATS version that reports a missing subscriber, which tunnels need to detect a dead
+/// peer.
 const OLDEST_SERVER: (i64, i64) = (2, 2);
 /// The size of the largest packet of stream data.
 const MAX_PACKET_BYTES: usize = MAX_CHUNK_BYTES + 1000;

@@ -82,7 +82,7 @@ impl BusFolder {
             .generate_keypair()
             .map_err(|e| invalid_key_error(path, e.to_string()))?;
         let mut text =
-            "# Who has this file is this machine, for everybody on the bus who trusts it.\n"
+            "# Keep this file secret: anyone who has it can impersonate this machine on the bus.\n"
                 .to_owned();
         for (name, key) in [("private", &pair.private), ("public", &pair.public)] {
             // Writing to a `String` cannot fail.

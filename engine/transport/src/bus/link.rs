@@ -48,7 +48,7 @@ struct RemoteCommand {
     /// The flow-control window for the command's stdin.
     send_window: Arc<Semaphore>,
     ending: Option<oneshot::Sender<i32>>,
-    /// The flag of the command's route.
+    /// Shared with the command's `Route`: true once the worker has lost the host.
     is_lost: Arc<AtomicBool>,
 }
 
@@ -224,6 +224,7 @@ impl Link {
     }
 
     /// Routes a worker's message to the waiting request or the running program that it is for.
+    /// `trouble` is a request's error, and `Room` grants flow-control credit.
     fn dispatch(&self, message: FromWorker) {
         let mut channels = lock(&self.channels);
         match message {
@@ -291,7 +292,7 @@ impl Link {
     }
 
     /// Copies a program's stdout or stderr from the worker into `writer`, and grants the worker
-    /// flow-control credit for what was consumed.
+    /// flow-control credit (`Room`) for what was consumed.
     async fn forward_output(
         self: Arc<Self>,
         channel: u32,

@@ -57,6 +57,7 @@ pub(super) struct Features {
 #[derive(Debug, Serialize, Deserialize)]
 pub(super) enum Piece {
     New(#[serde(with = "bytes")] Vec<u8>),
+    /// The number of an identical chunk that the worker has cached.
     Again(u64),
 }
 
@@ -103,6 +104,7 @@ pub(super) enum FromWorker {
     /// The result of `Connect` or `Start`, identified by the route or channel number.
     Answer {
         number: u32,
+        /// The error, if the request failed.
         trouble: Option<WorkerError>,
     },
     Output {

@@ -274,7 +274,7 @@ async fn entries(bucket: &kv::Store) -> Result<Vec<kv::Entry>> {
 
 impl Entry {
     /// Writes the encrypted run record as a heartbeat, unless the run is over. Holds the record's
-    /// lock, so that nothing is written after `forget`.
+    /// lock, so that nothing is written after `unregister`.
     async fn write(&self) -> Result<()> {
         let record = self.record.lock().await;
         let Some(record) = record.as_ref() else { return Ok(()) };

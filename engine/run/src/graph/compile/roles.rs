@@ -151,7 +151,8 @@ impl PlayExpander<'_> {
             Some(from) => role.variables(kind, from).map(Table::from),
             None => Ok(main.clone()),
         };
-        // Calls are distinguished from uses in `roles:`.
+        // Only `import_role` and `include_role` calls, which have no keywords, count as earlier
+        // calls. Entries in `roles:` do not.
         let is_same_call =
             |run: &&RoleRun| run.keywords.is_none() && run.instance.role.path == role.path;
         let first = read(&self.play.used).iter().find(is_same_call).map(RoleRun::root);

@@ -94,8 +94,8 @@ impl Client<'_> {
     /// which is sent as the parameter `token_parameter`, or `None` after the last page.
     ///
     /// # Errors
-    /// Same as [`Client::ask`]. Also fails if the service returns the same page token twice in a
-    /// row.
+    /// Same as [`Client::send_query`]. Also fails if the service returns the same page token twice
+    /// in a row.
     pub fn pages(
         &self,
         query: &Query,

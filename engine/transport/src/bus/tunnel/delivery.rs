@@ -10,7 +10,7 @@ pub(super) const WINDOW_BYTES: usize = 8 << 20;
 /// Each message uses this much of the window on top of its payload, so that many small messages
 /// cannot overrun a broker.
 pub(super) const MESSAGE_OVERHEAD_BYTES: usize = 1 << 10;
-/// How often to call [`Delivery::tick`].
+/// How often to call [`DeliveryState::tick`].
 pub(super) const TICK_INTERVAL: Duration = Duration::from_secs(1);
 /// The first sequence number for acknowledgement packets.
 const FIRST_ACK_NUMBER: u64 = 1 << 63;
