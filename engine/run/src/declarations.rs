@@ -31,7 +31,7 @@ pub(crate) enum Category {
     Rule,
     /// A command, which its command line identifies.
     Command,
-    /// A query whose result a change may outdate. It is not a change itself.
+    /// A read-only task, whose result an earlier change may make stale. It is not a change itself.
     Probe,
     /// An input whose effects cannot be evaluated, such as an encrypted file.
     Opaque,
@@ -144,7 +144,7 @@ impl Declaration {
         }
     }
 
-    /// Returns the identity of everything that the declaration means for a host.
+    /// Returns a digest of everything in the declaration that affects a host.
     pub(crate) fn identity(&self) -> Identity {
         let mut builder = IdentityBuilder::default();
         builder.text(&self.key);

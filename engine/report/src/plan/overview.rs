@@ -12,7 +12,7 @@ use std::collections::HashMap;
 use std::sync::LazyLock;
 use terminal::plural::pluralize;
 
-/// The number of commits, of those last applied, that a report names.
+/// The maximum number of last-applied commits that a report lists.
 const MAX_NAMED_COMMITS: usize = 3;
 /// The titles of the columns of a [`GroupTable`], in the order of `counts`. A narrow screen cuts
 /// off the last ones.
@@ -213,7 +213,8 @@ impl<'a> Overview<'a> {
         grouped
     }
 
-    /// Removes the hosts that `undeclared` lists from the hosts without changes.
+    /// Filters the list of hosts without changes, removing those that have resources that are no
+    /// longer declared.
     pub(crate) fn without_undeclared<'h>(&self, mut hosts: Vec<&'h str>) -> Vec<&'h str> {
         let listed: IndexSet<&str> = self.undeclared().into_keys().flatten().collect();
         hosts.retain(|host| !listed.contains(*host));
@@ -221,7 +222,7 @@ impl<'a> Overview<'a> {
     }
 }
 
-/// The heading above [`Overview::undeclared`].
+/// The heading above [`Overview::undeclared_by_hosts`].
 pub(crate) const UNDECLARED_HEADING: &str = "No longer declared (removed only by --prune)";
 
 type Counts = [usize; COLUMNS.len()];

@@ -59,7 +59,8 @@ pub fn styled(plan: &Plan, style: Style) -> String {
     render_overview(&Overview::of_plan(plan), style)
 }
 
-/// Renders a plan as `styled` does, with drift listed separately, and with its base and snapshot.
+/// Renders a plan as `render_with_style` does, with drift listed separately, and with its base and
+/// snapshot.
 pub fn render_overview(overview: &Overview<'_>, style: Style) -> String {
     let (plan, paint) = (overview.plan, style.paint);
     let outline = Outline::of(plan);
@@ -114,8 +115,8 @@ pub fn changes(plan: &Plan, paint: Paint) -> String {
     render_changes(&Overview::of_plan(plan), &Outline::of(plan), Style::of(paint))
 }
 
-/// Renders changes host by host like `changes`, but with unshortened task locations, since what
-/// hosts report may come from several projects.
+/// Renders the changes that hosts report, like `render_changes_only` but with full task locations,
+/// because the tasks may belong to several projects.
 pub fn found(plan: &Plan, paint: Paint) -> String {
     render_changes(&Overview::of_plan(plan), &Outline::for_several_projects(plan), Style::of(paint))
 }

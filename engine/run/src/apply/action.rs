@@ -43,6 +43,7 @@ pub(crate) async fn perform(ctx: &TaskContext<'_>, scope: &HostScope) -> Result<
         "meta" => return meta::meta(ctx, scope).await,
         _ => {}
     }
+    // `stray`: the task has free-form text that its module does not accept.
     if ctx.task.action.stray {
         return Err(Box::new(crate::graph::check::stray_text(ctx.task)));
     }
@@ -58,6 +59,7 @@ pub(crate) async fn perform(ctx: &TaskContext<'_>, scope: &HostScope) -> Result<
         ctx.run.host_secrets.share(ctx.host);
     }
     let redactor = Arc::new(Redactor::for_task(&args, &[], ctx.run.templates.vault()));
+    // A result can be unknown only in a plan, or if `--target` (`aims`) skips some tasks.
     let may_be_unknown = !ctx.run.live || !ctx.run.settings.aims.is_empty();
     let subject_argument = may_be_unknown.then(|| subject::arguments(&args));
     let query = ctx
@@ -154,8 +156,8 @@ pub(crate) async fn dispatch(
         ) {
             (Some(plugin), _) => Box::pin(python::run(ctx, scope, plugin, args)).await,
             (None, Some(path)) => {
-                // The original declares no resources, but still manages those that the built-in
-                // module has recorded for this task.
+                // Ansible's original Python module declares no resources, but it still manages
+                // those that the built-in module has recorded for this task.
                 if library::originals::unmarked_name(module_name) != module_name {
                     ctx.note_unevaluated();
                 }

@@ -1,5 +1,5 @@
-//! Operations on ledgers rather than playbooks: checking for drift, pruning, undoing, and
-//! disturbing hosts for `engine test`.
+//! Operations on ledgers rather than playbooks: checking for drift, pruning, undoing, and injecting
+//! drift for `engine test`.
 
 pub(crate) mod drift;
 pub(crate) mod inject_drift;

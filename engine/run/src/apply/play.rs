@@ -227,8 +227,8 @@ fn max_fail_percentage(
     Ok(value.and_then(|value| f64::from_value(&value).ok()))
 }
 
-/// Walks the graph of one batch. Returns how many of its hosts failed, and whether the play has
-/// ended.
+/// Walks the graph of one batch. Returns how many of its hosts failed, and whether `meta: end_play`
+/// has ended the play.
 async fn walk_batch(run: &Arc<Run>, batch: Arc<Batch>, steps: Vec<Arc<Step>>) -> (usize, bool) {
     let steps = skip_to_start_task(run, steps);
     if !run.live {

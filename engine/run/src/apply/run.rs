@@ -66,7 +66,7 @@ pub struct Run {
     pub live: bool,
     /// Options.
     pub settings: Settings,
-    /// A handle to this run, which `shared` upgrades.
+    /// A handle to this run, which `to_arc` upgrades.
     this: Weak<Run>,
     /// Additional options.
     pub(crate) more_settings: MoreSettings,

@@ -80,7 +80,7 @@ pub(crate) async fn perform(
     result
 }
 
-/// Does the work of `perform`: runs the task, waits for the earlier steps, and applies the outcome
+/// Does the work of `run_task`: runs the task, waits for the earlier steps, and applies the outcome
 /// unless the task has to be rolled back.
 async fn run_and_commit(
     run: &Arc<Run>,

@@ -38,8 +38,8 @@ struct TaskKey {
 }
 
 /// Compares the files that two [`Collector`](super::Collector)s have written, from their current
-/// positions. `directories` holds the
-/// directory in which both revisions were evaluated, and the one to show in its place.
+/// positions. `directories` holds the directory in which both revisions were evaluated, and the
+/// directory to show instead.
 ///
 /// # Errors
 /// Fails if a file cannot be read.
@@ -146,7 +146,8 @@ fn describe_idle_handler(handler: &Difference) -> String {
     )
 }
 
-/// Names something that is no longer declared, without implying more than that.
+/// Describes something that is no longer declared. An edit or a removal is named as such, so that
+/// it is not mistaken for the whole resource.
 fn describe_removed(old: &Declaration) -> String {
     let module = playbook::short_name(&old.origin.module);
     let resource = format!("{} {}", old.kind, old.name.lines().next().unwrap_or_default());

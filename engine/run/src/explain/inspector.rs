@@ -344,7 +344,8 @@ impl Inspector {
         }
         let result = match record.in_latest_task.take() {
             Some((latest, result)) if latest == brief => result,
-            // Facts are worth a connection only if the play itself has no answer.
+            // Request facts, which need a connection, only if the variable is undefined at the
+            // start of the play.
             _ if record.at_play_start.as_ref().is_none_or(is_absent) => {
                 self.answer_variable(templates, scope, Some(task), reference)
             }
@@ -420,7 +421,7 @@ impl Inspector {
                 self.request_facts(&HostScope::of_host(fleet, host), &IndexSet::new());
             }
             let mut record = std::mem::take(&mut *lock(record));
-            // Plays that have nothing to do with the variable would bury the others.
+            // Omit the plays in which the variable is undefined, so that the others stand out.
             if self.question.task.is_none()
                 && record.values.iter().any(|observation| !is_absent(&observation.result))
             {

@@ -105,7 +105,7 @@ fn flag(option: &Value, name: &str) -> bool {
     option.get(name).is_some_and(|v| bool::from_value(v).unwrap_or(false))
 }
 
-/// One nesting level of a spec: its top-level options, or the suboptions of one option.
+/// Validates one nesting level of a spec: its top-level options, or the suboptions of one option.
 struct Level<'a> {
     options: &'a Map,
     /// The names of the parent options.

@@ -60,6 +60,7 @@ pub(crate) async fn fetch(
     let (source, dest) = (source.reveal().to_string(), dest.reveal().to_string());
     let target = target(ctx, scope)?;
     let read_chunk = async |offset: u64, compress: bool| {
+        // Internal arguments of `slurp`: the offset, the maximum length, and whether to compress.
         let chunk_args = [
             ("_from", Value::Int(offset as i64)),
             ("_most", Value::Int(CHUNK_BYTES as i64)),

@@ -15,8 +15,8 @@ pub(crate) fn reports_facts(module: &str) -> bool {
         || modules::registry::find(module).is_some_and(|module| module.tells_facts)
 }
 
-/// Returns the module and the digest under which a snapshot holds the result of a task, or `None` if
-/// snapshots do not hold it.
+/// Returns the key (the module and a digest of the call) under which a snapshot stores the task's
+/// result, or `None` if snapshots do not store it.
 pub(crate) fn snapshot_query<'m>(
     ctx: &TaskContext<'_>,
     scope: &HostScope,
@@ -50,7 +50,7 @@ pub(crate) fn snapshot_query<'m>(
     Some((module, builder.finish().digest().to_owned()))
 }
 
-/// Records the result of a `query`, unless the plan has only predicted it.
+/// Records a result under its snapshot key, unless the plan has only predicted it.
 pub(super) fn record(
     ctx: &TaskContext<'_>,
     query: (&str, String),
@@ -66,7 +66,7 @@ pub(super) fn record(
     }
 }
 
-/// Records the unit that systemd has resolved the name in a service task to.
+/// Records which systemd unit the name in a service task resolved to.
 pub(super) fn record_unit_alias(
     ctx: &TaskContext<'_>,
     scope: &HostScope,

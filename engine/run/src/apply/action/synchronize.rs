@@ -86,6 +86,7 @@ pub(crate) async fn synchronize(
                 is_local,
             )?),
         );
+        // `_far` is the command that starts rsync on the remote side.
         if let Some(line) = user.as_ref().and_then(become_rsync_command) {
             args.insert("_far".into(), Value::from(line));
         }

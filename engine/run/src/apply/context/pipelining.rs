@@ -73,8 +73,9 @@ fn is_independent_in_plan(task: &Task) -> bool {
         && only_host_can_fail(task)
 }
 
-/// Returns true if a library user may compare each task's result with a saved plan before the next
-/// task begins.
+/// Returns true if a caller of the library may be enforcing a saved plan from its own observer,
+/// which must see each task's result before the next task begins. Such a run has a fingerprint key
+/// (`sealer`) but no reviewed plan.
 fn has_observing_guard(run: &Run) -> bool {
     run.live && run.settings.sealer.is_some() && run.rules.reviewed_plan.get().is_none()
 }
@@ -87,7 +88,7 @@ fn allows_pipelining(run: &Run, step: &Step) -> bool {
     let may_repeat_role =
         std::iter::successors(step.context.role.as_ref(), |role| role.parent.as_ref())
             .any(|role| role.once);
-    // These options select individual tasks.
+    // `--resume` and `--target` select individual tasks.
     let selects_tasks = run.resumed_run().is_some() || !run.settings.aims.is_empty();
     let is_verbose = run.fleet.options.verbosity > 2 || run.more_settings.steps.is_some();
     let has_blocking_keyword =

@@ -12,7 +12,7 @@ pub(crate) struct Probes {
     answered: Notify,
 }
 
-/// A probe that awaits its response. It counts as refused unless `pass` is called.
+/// A probe that awaits its response. It counts as refused unless `mark_accepted` is called.
 pub(crate) struct Probe<'a> {
     probes: &'a Probes,
     has_passed: bool,

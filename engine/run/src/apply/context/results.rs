@@ -13,6 +13,7 @@ impl TaskContext<'_> {
     /// Returns the value to register under `name`: secret if the result is hidden, and with its
     /// unknown entries labelled by that name.
     pub(crate) fn registered(&self, outcome: &TaskOutcome, name: &str) -> Value {
+        // An apply has unknown values only if `--target` (`aims`) skips some tasks.
         let is_fully_known = self.run.live && self.run.settings.aims.is_empty();
         let value = if is_fully_known {
             outcome.value.clone()

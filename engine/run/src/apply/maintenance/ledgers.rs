@@ -32,6 +32,7 @@ pub struct HostLedgers {
 impl HostLedgers {
     /// Returns true if root has a ledger on the host that could not be read.
     pub(super) fn lacks_root(&self) -> bool {
+        // `roots` is set on another user's ledger if root has a ledger of its own.
         self.users.iter().all(|user| user.content.roots)
     }
 }

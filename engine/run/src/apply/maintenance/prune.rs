@@ -136,8 +136,8 @@ impl HostPrune<'_> {
         self.report(name, TaskResult { hint, ..TaskResult::plain(Status::Failed, Some(summary)) });
     }
 
-    /// Fails the host if there are so many removals that the wrong inventory or playbook may be in
-    /// use.
+    /// Fails the host and returns false if there are so many removals that the wrong inventory or
+    /// playbook may be in use.
     fn is_within_limit(&self, ledgers: &[LedgerOrphans], protection: &Protection) -> bool {
         let counts_toward_limit = |orphan: &&Orphan| {
             orphan.retention.is_none()
@@ -329,6 +329,7 @@ impl HostPrune<'_> {
         retained.iter().for_each(|retained| {
             self.record_kept(&ledger.redactor, &orphans[retained.index], &retained.reason)
         });
+        // The removal changed login access, which the lockout guard must verify.
         if response.access {
             self.run.access_changes.note(&ledger.login.0, ledger.login.1.as_ref());
         }

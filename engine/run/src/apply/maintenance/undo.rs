@@ -270,6 +270,7 @@ impl<'a> HostUndo<'a> {
             self.remains.entry(reason).or_default().insert(label);
         }
         self.new_users.extend(answer.new_users.into_iter().map(|user| (login, user)));
+        // The step changed login access, which the lockout guard must verify.
         if response.access {
             run.access_changes.note(&login.0, login.1.as_ref());
         }
@@ -300,7 +301,7 @@ impl<'a> HostUndo<'a> {
             self.undo.remains.add(host, format!("{}{omitted}: {reason}", listed.join(", ")));
         }
         if self.exit_reason.is_some() || run.stopped() {
-            let text = "the remaining steps: the undo was cut short; run it again to continue";
+            let text = "the remaining steps: the undo was interrupted; run it again to continue";
             self.undo.remains.add(host, text.to_owned());
         }
         // A host that has deviated from the plan has its exit reason already.

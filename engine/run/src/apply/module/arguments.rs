@@ -117,7 +117,7 @@ fn argument_error(error: Diagnostic, module: &str, argument: &str) -> Diagnostic
 }
 
 /// Converts an argument error to a diagnostic that points at that argument in the playbook, or else
-/// at the action.
+/// at the action. Ansible's wording of the error (`familiar`, `said`) is carried over.
 pub(crate) fn at_argument(ctx: &TaskContext<'_>, error: ArgumentError) -> Box<Diagnostic> {
     let node = error
         .argument

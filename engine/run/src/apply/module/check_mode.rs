@@ -49,7 +49,8 @@ pub(crate) fn without_unknown(mut result: ActionResult) -> ActionResult {
     result
 }
 
-/// Returns true if this task changes its host and `--target` does not limit it.
+/// Returns true if this task really makes its changes (it is not planned or in check mode), and
+/// `--target` does not limit them.
 pub(crate) fn changes_host(ctx: &TaskContext<'_>, scope: &HostScope) -> Result<bool> {
     Ok(ctx.targeted_resources().is_none() && may_change(ctx, scope)?)
 }

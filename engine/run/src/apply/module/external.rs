@@ -131,6 +131,7 @@ pub(crate) async fn run(
             .iter_mut()
             .for_each(|change| change.fields.extend(planned_call.fields.iter().cloned()));
     }
+    // A message that quotes an `ansible…` name probably reports a failed Python import.
     if core == Some(CoreLibrary::BuiltInShims)
         && result.message.as_ref().is_some_and(|text| text.contains("'ansible"))
     {

@@ -84,6 +84,7 @@ pub(crate) async fn resumed_result(
     target: &Target,
     step: Option<&Step>,
 ) -> Option<Response> {
+    // With `asks`, the agent only looks the step up in its journal.
     let step = Some(Box::new(Step { asks: true, ..step.filter(|step| step.resumes)?.clone() }));
     let request =
         Request { id: ctx.run.request_id(), module: "ping".into(), step, ..Request::default() };

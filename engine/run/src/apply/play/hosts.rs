@@ -142,8 +142,8 @@ pub(crate) fn batches(
     Ok(batches)
 }
 
-/// Parses one `serial` value: a number, or a percentage of `hosts` (at least 1 host). A result of 0
-/// means all remaining hosts.
+/// Parses one `serial` value: a number, or a percentage of `host_count` (at least 1 host). A result
+/// of 0 means all remaining hosts.
 pub(crate) fn batch_size(value: &Value, hosts: usize, node: &Node) -> Result<usize> {
     let text = value.reveal().to_string();
     let size = match text.trim().strip_suffix('%') {

@@ -211,6 +211,8 @@ impl Batch {
     }
 
     /// Handles a step that the host does not run, once all earlier steps have finished.
+    /// `is_reached` is true if the step applies to the host and is skipped only because its facts
+    /// are known already.
     async fn skip_step(
         self: &Arc<Batch>,
         run: &Arc<Run>,

@@ -9,6 +9,7 @@ pub struct Destroy {
     pub(crate) hosts: Vec<String>,
     /// The only role whose resources are removed.
     pub(crate) role: Option<String>,
+    /// Descriptions of what the destroy leaves on each host.
     pub(crate) remains: GroupedWarnings,
 }
 

@@ -57,7 +57,7 @@ struct Turn {
     position: Position,
     rule: TurnRule,
     unfinished_nodes: AtomicUsize,
-    /// The value of `Turns::changes` when the turn opened.
+    /// The value of `Turns::change_count` when the turn opened.
     changes_when_opened: OnceLock<u64>,
     opened: Notify,
 }

@@ -210,9 +210,9 @@ impl QueueSlot {
     }
 
     /// Returns the view of pending earlier steps against which this step is prepared. Waits for
-    /// those steps unless `may_speculate` is true and each has published its effects. If `is_final`
-    /// is true, the step's next action cannot be repeated, so it also waits for steps whose failure
-    /// the host would survive.
+    /// those steps unless `may_speculate` is true and each has published its effects. If
+    /// `is_irreversible` is true, the step's next action cannot be repeated, so it also waits for
+    /// steps whose failure the host would survive.
     pub(crate) async fn snapshot(&self, may_speculate: bool, is_final: bool) -> Snapshot {
         let rule = self.ticket.as_ref().map(Ticket::rule);
         if !may_speculate

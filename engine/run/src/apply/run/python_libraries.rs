@@ -67,8 +67,9 @@ pub(crate) struct PythonModule<'a> {
 pub(crate) struct PythonLibraries(Mutex<HashMap<(PathBuf, String, CoreLibrary), String>>);
 
 impl PythonLibraries {
-    /// Offers a module's libraries to hosts, and returns the `_support` argument that names them.
-    /// Unless `may_cache` is true, hosts get a single archive, which they do not keep.
+    /// Packs a module's libraries and makes them available to hosts. Returns the `_support`
+    /// argument that names them. Unless `may_cache` is true, hosts get a single archive, which they
+    /// do not keep.
     pub(crate) fn offer(
         &self,
         module: &PythonModule<'_>,

@@ -130,7 +130,7 @@ impl Redactor {
             .map(|secrets| Redactor { secrets, has_secret_command: false })
     }
 
-    /// Like [`Redactor::extended`], with secrets of any length.
+    /// Like [`Redactor::with_long_secrets_of`], with secrets of any length.
     pub(super) fn extended_by_all(&self, other: &Redactor) -> Option<Redactor> {
         self.secrets
             .with_all(&other.secrets)

@@ -68,7 +68,8 @@ impl SelectionState {
     }
 }
 
-/// Returns the resources that the run is limited to on a host, or `None` if there is no limit.
+/// Returns the resources that `--target` (`settings.aims`) limits the run to on a host, or `None`
+/// if there is no limit.
 pub(crate) fn targeted_resources(run: &Run, host: &str) -> Option<Vec<Named>> {
     if run.settings.aims.is_empty() {
         return None;

@@ -159,7 +159,7 @@ pub struct CommandLine {
     pub folder: PathBuf,
     /// The arguments.
     pub arguments: Vec<String>,
-    /// False if the user also typed passwords.
+    /// True if the arguments are enough to repeat the run; false if the user also typed passwords.
     pub is_whole: bool,
 }
 

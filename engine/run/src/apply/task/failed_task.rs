@@ -30,6 +30,7 @@ const FALSE_DEFAULT_KEYWORDS: [&str; 7] = [
     "no_log",
 ];
 
+/// Builds the value of `ansible_failed_task` for a `rescue` section.
 pub(super) fn failed_task(ctx: &TaskContext<'_>) -> Value {
     let (task, inherited) = (ctx.task, ctx.inherited);
     // The task may have failed because a template cannot be rendered, and its `rescue` must still

@@ -1,4 +1,5 @@
-//! Notes the tasks whose effects no agent can record for `engine undo`.
+//! Records the tasks that `engine undo` cannot revert, because no agent can keep undo data for
+//! them.
 
 use crate::apply::context::TaskContext;
 use crate::apply::module::subject::may_change_host;
@@ -7,7 +8,8 @@ use plan::event::{Changed, Status};
 use playbook::{controller_actions, short_name};
 use protocol::change::Action;
 
-/// Notes a finished task if it reports a command, or a change that it does not describe.
+/// Records a finished task as irreversible if it reports a command, or a change that it does not
+/// describe.
 pub(super) fn note(ctx: &TaskContext<'_>, outcome: &TaskOutcome) {
     let has_changed = outcome.changed == Changed::Yes;
     let may_have_changed = outcome.status == Status::Failed && ctx.task.changed_when.is_none();

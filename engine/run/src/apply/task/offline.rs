@@ -1,8 +1,8 @@
 //! Offline runs, which evaluate tasks without contacting hosts and collect what they declare.
 //!
 //! A task that acts on a host is never dispatched. Its result comes from a snapshot, or else is an
-//! unknown value that the task's declarations identify. No task fails its host, so that an error
-//! which both revisions share does not hide the changes after it.
+//! unknown value labelled with a digest of the task's declarations. No task fails its host, so that
+//! an error which both revisions share does not hide the changes after it.
 
 mod attributes;
 mod conditions;
@@ -112,7 +112,8 @@ fn render_arguments(ctx: &TaskContext<'_>, scope: &HostScope) -> (Map, Option<Bo
     (args.collect(), Some(error).filter(|error| error.kind != Kind::Unknown))
 }
 
-/// Returns an unknown value that `content` identifies.
+/// Returns an unknown value labelled with a digest of `content`, so that it compares as equal in
+/// two revisions only if `content` is the same.
 fn unknown_input(description: &str, content: &str) -> Value {
     Value::unknown(Identity::of_input(description, content.as_bytes()).label())
 }
@@ -151,7 +152,8 @@ fn public_message(ctx: &TaskContext<'_>, scope: &HostScope, message: &str) -> St
     without_identities(&Redaction::of(secrets.iter(), ctx.run.templates.vault()).text(message))
 }
 
-/// Returns the label of the task's result, which its declarations from index `first` on identify.
+/// Returns the label for the task's unknown result: a description, and a digest of the task's
+/// declarations from index `first` onwards.
 pub(super) fn result_label(ctx: &TaskContext<'_>, first: usize) -> String {
     let mut builder = IdentityBuilder::default();
     let declarations = lock(&ctx.declarations);

@@ -68,6 +68,7 @@ impl TaskContext<'_> {
                 }
                 _ => outcome.status != Status::Failed,
             };
+            // `stands` is true if the interrupted run continued although the step failed.
             if !has_succeeded && replayed.is_some_and(|earlier| earlier.finished && !earlier.stands)
             {
                 // This result was replayed from the interrupted run, which had not finished

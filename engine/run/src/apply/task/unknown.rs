@@ -141,7 +141,8 @@ impl TaskContext<'_> {
     }
 
     /// During apply, fails a task whose result is still unknown because it depends on a task in
-    /// check mode. This ensures that nothing is silently skipped.
+    /// check mode. This ensures that nothing is silently skipped. Tasks in check mode (`checks`)
+    /// and runs with `--target` (`aims`) are exempt.
     pub(crate) fn fail_if_unknown(&self, outcome: TaskOutcome) -> TaskOutcome {
         let may_be_unknown =
             !self.run.live || self.name.checks || !self.run.settings.aims.is_empty();

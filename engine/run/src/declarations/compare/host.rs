@@ -25,6 +25,8 @@ pub(super) struct HostComparison {
     pub(super) idle_handlers: Vec<Difference>,
 }
 
+/// Compares a host's declarations in the `base` and `head` revisions. Declarations are matched by
+/// digest first, so most of them are never loaded.
 pub(super) fn compare(
     host: &str,
     base: &mut Reader,
@@ -77,7 +79,8 @@ fn load_matching(
     wanted.map(|(position, (number, _))| Ok((position, reader.load(*number)?))).collect()
 }
 
-/// Shows a command that a task runs instead of another as one change.
+/// If a task's command has been replaced, shows the old and new command as one change instead of a
+/// removal and an addition.
 fn pair_commands(differences: &mut [Difference], removed: &mut Vec<Rc<Declaration>>) {
     for difference in differences.iter_mut().filter(|new| new.change.action == Action::Run) {
         let new = &difference.declaration;

@@ -94,6 +94,7 @@ pub(super) fn compare(
 /// One declaration, or consecutive ones that could be a single task. Never empty.
 struct Combined(Vec<Positioned>);
 
+/// Groups consecutive declarations that could have been written as a single task.
 fn combine(declarations: Vec<Positioned>) -> Vec<Combined> {
     let mut combined: Vec<Combined> = Vec::new();
     for declaration in declarations {

@@ -340,7 +340,7 @@ fn files_in_dir(
 }
 
 /// Appends the sorted files of `dir`, then those of its subdirectories, to `files`. `level` is the
-/// depth of `dir`, starting at 1. A `depth` of 0 means `DEPTH_LIMIT`.
+/// depth of `dir`, starting at 1. A `max_depth` of 0 means `DEPTH_LIMIT`.
 fn collect_files(dir: &Path, level: i64, depth: i64, files: &mut Vec<PathBuf>) -> Result<()> {
     let entries = std::fs::read_dir(dir).map_err(|e| {
         Diagnostic::input(format!("cannot read {}", dir.display())).note(e.to_string())

@@ -159,7 +159,7 @@ impl Run {
             for name in ledger.other_names.iter().filter(|name| self.may_be_former_name(host, name))
             {
                 let text = format!(
-                    "resources that `{}` applied to the host name `{}` stay: only an apply takes them over",
+                    "resources that `{}` applied to the host name `{}` are kept: only an apply can take them over",
                     name.project, name.host
                 );
                 destroy.remains.add(host, text);

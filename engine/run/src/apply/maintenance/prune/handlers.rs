@@ -83,7 +83,7 @@ impl Notifications {
             let (_, name) = handler;
             if let Some(destroy) = &run.more_settings.destroy {
                 let text = format!(
-                    "the handler `{name}` does not run: if its service stays, restart or reload it"
+                    "the handler `{name}` does not run: if its service remains installed, restart or reload it"
                 );
                 destroy.remains.add(host, text);
                 continue;

@@ -150,7 +150,7 @@ impl Run {
         }
         let mut users: BTreeSet<String> =
             ledgers.iter().flat_map(|(_, inspection)| inspection.users.clone()).collect();
-        // A destroy must not succeed without the ledger of a user that the project has become.
+        // A destroy must read the ledger of every `become` user that the project has used.
         let mut required = if self.is_destroy() { users.clone() } else { BTreeSet::new() };
         // These ledgers hold this run's own declarations, which may protect an orphan in another
         // ledger.

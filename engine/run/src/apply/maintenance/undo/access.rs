@@ -37,7 +37,7 @@ pub(super) fn may_grant_access(change: &Change) -> bool {
     }
 }
 
-/// Returns false if a change is known to leave no line in a file that it did not have before.
+/// Returns true unless the change is known to add no new line to the file.
 fn may_add_lines(change: &Change) -> bool {
     let content = change.fields.iter().find(|field| field.name == "content");
     let Some(content) = content else { return change.kind == "link" };

@@ -14,12 +14,13 @@ pub(super) struct HostHistory {
     pub(super) host: String,
     /// Root is last.
     users: Vec<(Login, UndoHistory)>,
-    /// The users that tasks became, but whose records cannot be read.
+    /// The `become` users whose records cannot be read.
     unread_users: Vec<String>,
 }
 
 impl Run {
-    /// Reads the records of the login user, the `become` user, and the users that tasks became.
+    /// Reads the records of the login user, the configured `become` user, and the `become` users of
+    /// recorded tasks.
     pub(super) async fn undo_history(&self, host: &str) -> Result<HostHistory> {
         let (connection, become_user) = self.connection_and_user(host)?;
         let project = self.settings.project.clone().unwrap_or_default();
@@ -138,7 +139,7 @@ impl HostHistory {
                 irreversible_changes
                     .push((format!("changes of the run {}", run.id), reason.to_owned()));
             } else if !has_ended && !run.is_undo {
-                let reason = "that run was cut short before it could list them";
+                let reason = "that run was interrupted before it could list them";
                 irreversible_changes
                     .push((format!("any commands of the run {}", run.id), reason.to_owned()));
             }

@@ -45,8 +45,8 @@ fn merge<'a>(histories: &[&'a HostHistory]) -> IndexMap<&'a str, KnownRun<'a>> {
     runs
 }
 
-/// Returns the IDs of the runs to revert, oldest first. The implicit host serves all inventories,
-/// so its runs count only if no other host has any.
+/// Returns the IDs of the runs to revert, oldest first. All inventories share the implicit
+/// `localhost`, so its runs are considered only if no other host has any.
 ///
 /// # Errors
 /// Fails if there is no such run, or if one of `unread_hosts` may have a later one.

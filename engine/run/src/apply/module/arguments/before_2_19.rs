@@ -16,7 +16,7 @@ use playbook::composed_templates::{
 use protocol::arguments::FromValue;
 use protocol::value::{Map, Value};
 
-/// Variables may refer to each other in a cycle.
+/// How many variable references are followed. The limit is needed because they may form a cycle.
 const MAX_INDIRECTIONS: usize = 16;
 
 /// Applies the old semantics to the rendered arguments of `module` if they are unusable under the
@@ -143,8 +143,9 @@ fn is_quoted_list(text: &str) -> bool {
     text.strip_prefix('[').is_some_and(|rest| rest.trim_start().starts_with(['\'', '"', ']']))
 }
 
-/// Returns true if the node is a composed template, or names a variable that is one. A variable
-/// that is simply null must not empty a file.
+/// Returns true if the node is a composed template (more than a single `{{ … }}` expression), or
+/// names a variable that is one. Only these get the old semantics: a variable that is simply null
+/// must not empty a file.
 fn resolves_to_composed_template(node: &Node, scope: &HostScope) -> bool {
     let definition = |node: &Node| match scope.lookup(lone_variable(node.as_str()?)?)? {
         Binding::Source(node) => Some(node),

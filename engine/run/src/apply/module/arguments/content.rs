@@ -160,7 +160,7 @@ fn mark_content_secret(name: &str, args: &mut Map) {
 }
 
 /// Finds a file on the controller. As in Ansible, the role, task file and playbook directories are
-/// searched.
+/// searched, along with their `subdirectory` (`files` or `templates`).
 pub(crate) fn find(
     ctx: &TaskContext<'_>,
     scope: &HostScope,

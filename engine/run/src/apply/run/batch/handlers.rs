@@ -16,7 +16,8 @@ impl Batch {
             && run.progress.exit_reason(host) == Some(HostExit::Failed)
     }
 
-    /// Notifies the handlers that an earlier run had notified but not run.
+    /// Notifies the handlers that an earlier run had notified but not run. Does nothing unless
+    /// hosts record pending handlers (`settings.remembers`).
     pub(crate) fn notify_pending(&self, run: &Run, host: &str) {
         if !run.settings.remembers {
             return;
@@ -42,9 +43,9 @@ impl Batch {
         }
     }
 
-    /// Removes a handler that has run from the host's record of pending handlers. In a resumed run,
-    /// this waits until the host has reached new steps: before that, only an earlier run of the
-    /// handler was found, and it may have been notified again since.
+    /// Removes a handler that has run from the host's record of pending handlers. A resumed run
+    /// does this only once the host is past the replayed steps: until then the handler's result is
+    /// merely replayed, and the interrupted run may have notified it again afterwards.
     pub(crate) async fn clear_pending_handler(&self, run: &Run, host: &str, number: usize) {
         let names = run.progress.settle(host, number);
         if run.live && run.settings.remembers && run.records.journal.is_past_resume_point(host) {

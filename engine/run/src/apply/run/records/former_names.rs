@@ -253,8 +253,9 @@ impl Run {
         if !self.may_be_former_name(host, name) {
             return false;
         }
-        // Both the declared and the recorded tasks would have to change at once for this to be
-        // wrong.
+        // Of the `tasks` recorded under that name, this run also declares `same`; `missing` counts
+        // the run's other tasks. Accept the name if tasks were only added or only removed, and at
+        // least half of the recorded ones remain.
         let is_match = (*missing == 0 || same == tasks) && same * 2 >= *tasks;
         if name.host != host {
             let until_suffix =
@@ -273,7 +274,7 @@ impl Run {
     }
 
     /// Adds a warning if another project, which is not taken over, is probably this one under a
-    /// former name.
+    /// former name: its playbook has the same name, and it has most of this run's tasks.
     fn warn_if_likely_renamed(&self, host: &str, candidate: &Known) {
         let Known { name, same, missing, .. } = candidate;
         let project = self.settings.project.as_deref().unwrap_or_default();

@@ -105,7 +105,8 @@ fn wildcard(template: &str) -> String {
 }
 
 impl Run {
-    /// Returns true if the run may find resources that are no longer declared.
+    /// Returns true if the run may find resources that are no longer declared. That requires it to
+    /// cover the whole project, without a limit or tags.
     pub(crate) fn tracks_skipped_tasks(&self) -> bool {
         self.settings.whole && self.settings.project.is_some()
     }

@@ -31,7 +31,7 @@ impl Run {
                     .note("the run uses answers to prompts, which never leave this machine"),
             );
         }
-        // A standby that dies in turn must not pass on its own environment as the original.
+        // If this run is itself a takeover, pass on the first controller's inputs, not its own.
         let inputs = match self.records.original_inputs.get() {
             Some(original) => original.clone(),
             None => match self.playbook_hosts(playbooks) {

@@ -25,7 +25,8 @@ pub enum UndoTarget {
 #[derive(Debug)]
 pub struct Undo {
     pub(crate) hosts: Vec<String>,
-    /// The plan replaces it with the runs that it has found, so that the apply reverts the same.
+    /// Planning replaces this with the IDs of the runs that it selected, so that the apply reverts
+    /// the same runs.
     pub(crate) target: Mutex<UndoTarget>,
     pub(crate) removes_packages: bool,
     pub(crate) remains: GroupedWarnings,
@@ -100,7 +101,7 @@ impl Run {
         }
     }
 
-    /// Notes a task that has run a command. Even if `changed_when` hides that, an undo cannot know
+    /// Records a task that has run a command. Even if `changed_when` hides that, an undo cannot know
     /// that the command changed nothing.
     pub(crate) fn note_command(&self, host: &str, task: &str) {
         if self.live && self.settings.project.is_some() {
@@ -108,7 +109,7 @@ impl Run {
         }
     }
 
-    /// Notes a task whose effects an undo cannot revert.
+    /// Records a task whose effects an undo cannot revert.
     pub(crate) fn note_irreversible(&self, host: &str, task: &str, reason: &str) {
         if self.live && self.settings.project.is_some() {
             self.records.ledger_use.note_irreversible(host, format!("`{task}`"), reason.to_owned());

@@ -41,8 +41,8 @@ impl Setting {
         }
     }
 
-    /// Returns a digest of the value, unless `text` determines it. Adds the value's unknown inputs to
-    /// the declaration.
+    /// Returns a digest of the value, or `None` if `text` shows the value in full and can be
+    /// compared instead. Adds the value's unknown inputs to the declaration.
     pub(super) fn digest(&self, declaration: &mut Declaration) -> Option<String> {
         let is_plain = self.shown.is_none()
             && !self.value.has_secret()
@@ -58,7 +58,7 @@ impl Setting {
         Some(identity.digest().to_owned())
     }
 
-    /// Adds the setting to a declaration as an attribute.
+    /// Adds the argument to a declaration as an attribute.
     pub(super) fn add_to(&self, declaration: &mut Declaration) {
         let (text, digest) = (self.text(), self.digest(declaration));
         let shown = if text.len() > MAX_SHOWN_BYTES {

@@ -68,7 +68,8 @@ impl Conditions {
     }
 }
 
-/// Identifies the items of the task's loop, unless they are known.
+/// Returns the identity (a comparable digest) of the loop's items if they are unknown, or `None` if
+/// they are known or there is no loop.
 fn unknown_items(ctx: &TaskContext<'_>) -> Option<Identity> {
     let task_loop = ctx.task.looped.as_ref()?;
     match ctx.items(task_loop) {

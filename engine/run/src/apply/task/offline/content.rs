@@ -45,7 +45,8 @@ pub(super) fn locate(
     })
 }
 
-/// Returns an unknown value that `input`, these files and the variables in them determine.
+/// Returns an unknown value labelled with a digest of `input`, these files and the variables that
+/// they use.
 fn unknown_from_files(
     ctx: &TaskContext<'_>,
     scope: &HostScope,

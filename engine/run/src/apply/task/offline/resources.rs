@@ -229,7 +229,7 @@ impl DeclarationBuilder<'_> {
     }
 
     /// Declares a command. If its result comes from a snapshot (`is_recorded`), also declares it as
-    /// a query, whose result a change may outdate.
+    /// a query, because an earlier change may make the recorded result stale.
     fn declare_command(&mut self, is_recorded: bool) {
         let mut line = self.take_name(&COMMAND_ARGUMENTS);
         if let Some(text) = line.value.as_str().filter(|_| !line.value.has_secret()) {
@@ -376,7 +376,8 @@ impl DeclarationBuilder<'_> {
         }
     }
 
-    /// Declares the files of `copy`, or with its rendered content that of `template`.
+    /// Declares the files that `copy` or `template` writes. For the latter, `template` is the
+    /// rendered content.
     fn declare_copy(&mut self, template: Option<Setting>) {
         const FILE: (Category, Action) = (Category::State, Action::Create);
         let destination = self.take_name(&PATH_ARGUMENTS);

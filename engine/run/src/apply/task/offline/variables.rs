@@ -101,7 +101,7 @@ fn add_current_value(
     }
 }
 
-/// Returns a value that every variable of the task identifies, for content that may use any of them.
+/// Returns a digest of all the task's variables, for content that may use any of them.
 pub(super) fn all_variables(ctx: &TaskContext<'_>, scope: &HostScope) -> Value {
     let mut builder = IdentityBuilder::default();
     for name in scope.names().iter().filter(|name| !crate::vars::MAGIC.contains(&name.as_str())) {
