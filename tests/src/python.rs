@@ -11,7 +11,7 @@ pub const ANSIBLE: [&str; 2] = ["ansible-core==2.21.5", "ansible==14.5.0"];
 /// Returns the directory with Ansible's executables, installing them on first use.
 ///
 /// # Errors
-/// See [`installed`].
+/// See [`ensure_venv`].
 pub fn ansible() -> Result<PathBuf, Failure> {
     Ok(installed("ansible-14.5.0", &ANSIBLE)?.join("bin"))
 }

@@ -11,6 +11,7 @@ pub const NOBODY: u32 = 65534;
 
 /// A network namespace with only loopback. Its processes are killed on drop.
 pub struct Sandbox {
+    /// A sleeping process that keeps the namespace alive.
     holder: Child,
     root: bool,
 }

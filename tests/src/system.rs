@@ -33,7 +33,7 @@ impl System {
     }
 
     /// Writes the inventory: `head`, the connection settings, and `count` hosts, each with the
-    /// variables that `of` returns.
+    /// variables that `host_vars` returns.
     ///
     /// # Panics
     /// If the file cannot be written.

@@ -27,7 +27,7 @@ impl Bench {
         self.folder.path()
     }
 
-    /// Runs tasks.
+    /// Writes the tasks to a playbook and runs it with an `engine` subcommand, such as `["plan"]`.
     pub fn engine(&self, words: &[&str], tasks: &str) -> Run {
         let tasks: String =
             tasks.trim_matches('\n').lines().map(|line| format!("    {line}\n")).collect();

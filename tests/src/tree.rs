@@ -28,7 +28,7 @@ const TRANSIENT_UNITS: [&str; 6] =
 pub struct State(BTreeMap<String, String>);
 
 impl State {
-    /// Takes a snapshot, excluding the directories in `without` (relative to `/`).
+    /// Takes a snapshot, skipping the directories in `excluded` (relative to `/`).
     pub fn of(hosts: &Hosts, index: usize, without: &[&str]) -> State {
         let mut entries = files(hosts.root(index), without);
         for row in hosts.sh(index, UNITS).lines() {

@@ -11,7 +11,8 @@ pub(crate) fn make(name: &str, contents: &Contents) -> Result<Vec<u8>> {
     gzip(&tree(name, &contents.items, contents.date)?)
 }
 
-/// Archives `items` under the directory `below`. Each directory's entry precedes its contents.
+/// Builds a tar archive with `items` under the directory `prefix`. Each directory's entry precedes
+/// its contents.
 pub(crate) fn tree(below: &str, items: &[Item], date: u32) -> Result<Vec<u8>> {
     let mut archive = Builder::new(Vec::new());
     let mut folders = BTreeSet::new();

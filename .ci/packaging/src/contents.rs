@@ -29,7 +29,8 @@ const COMPLETIONS: [(&str, &str); 3] = [
 ];
 
 impl Contents {
-    /// Collects the files, running the `speaker` binary to generate man pages and completions.
+    /// Collects the files. `program` may be cross-compiled, so `native_binary`, which runs on this
+    /// machine, generates the man pages and completions.
     pub(crate) fn gather(program: &Path, speaker: &Path, date: u32) -> Result<Contents> {
         let item = |path: &str, mode, bytes| Item { path: path.to_owned(), mode, bytes };
         let mut items = vec![

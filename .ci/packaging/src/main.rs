@@ -51,6 +51,8 @@ struct Options {
     into: PathBuf,
 }
 
+/// Builds every package for one target. `options.speaker` is a build of `engine` that runs on this
+/// machine.
 fn main() -> Result<()> {
     let options = Options::parse();
     let target = Target::of(&options.target)?;

@@ -91,6 +91,7 @@ fn text(value: &Value) -> &str {
     value.as_str().unwrap_or_default()
 }
 
+/// Returns the items of an array, or the keys of an object, as strings.
 fn strings(value: &Value) -> BTreeSet<String> {
     let list = value.as_array().into_iter().flatten().map(format_value);
     list.chain(value.as_object().into_iter().flat_map(|map| map.keys().cloned())).collect()
@@ -184,7 +185,7 @@ fn differences(module: &Value, options: &Value) -> Vec<String> {
     all
 }
 
-/// Normalizes the spellings of a boolean and leaves other words unchanged.
+/// Normalises the spellings of a boolean and leaves other words unchanged.
 fn normalize_bool(word: &str) -> &str {
     match word {
         "yes" | "True" => "true",

@@ -289,6 +289,7 @@ const KEYWORDS: &str = "action any_errors_fatal args async become become_exe bec
     local_action loop loop_control module_defaults name no_log notify poll port register remote_user retries run_once tags throttle \
     timeout until vars when listen sudo sudo_user always_run block rescue always hosts tasks pre_tasks post_tasks handlers roles";
 
+/// Adds a task, or all the tasks in a play or block, to the statistics.
 fn count(item: &Value, usage: &mut Usage) {
     let Some(map) = item.as_object() else { return };
     for below in ["block", "rescue", "always", "tasks", "pre_tasks", "post_tasks", "handlers"] {

@@ -222,7 +222,8 @@ impl Bus {
         Program::engine(["bus", "key", "--name", name], &home, &home).run().expect(0).out
     }
 
-    /// Sets up mutual trust between these workers and the controller `desk`.
+    /// Sets up mutual trust between these workers and the default controller, which is named
+    /// `desk`.
     pub fn trust(&self, workers: &[&str]) {
         self.exchange_keys(&["desk"], workers);
     }
@@ -278,7 +279,7 @@ impl Bus {
         std::fs::read_to_string(self.path(&format!("{name}.log"))).unwrap()
     }
 
-    /// Applies tasks to all hosts, from the machine `desk`.
+    /// Applies tasks to all hosts, from the default controller, which is named `desk`.
     pub fn apply(&self, inventory: &str, tasks: &str, args: &[&str]) -> Run {
         std::fs::write(self.path("desk/hosts.yaml"), inventory).unwrap();
         std::fs::write(

@@ -75,8 +75,8 @@ pub(super) fn host_key(lower: &str) -> Result<String, Error> {
     Ok(text.split(' ').take(2).collect::<Vec<_>>().join(" ").trim().to_owned())
 }
 
-/// Returns the overlay's lower directories, topmost first, for hosts with these packages, and
-/// builds any that are missing. Each package set is a layer on top of the previous ones.
+/// Returns the overlayfs `lowerdir` list, topmost first, for hosts with these packages, and builds
+/// any layers that are missing. Each package set is a layer on top of the previous ones.
 pub(super) fn lower(sets: &[&[&str]]) -> Result<String, Error> {
     let base = base()?.to_string_lossy().into_owned();
     sets.iter().filter(|packages| !packages.is_empty()).try_fold(base, |below, packages| {
@@ -149,6 +149,8 @@ fn base() -> Result<PathBuf, Error> {
     Ok(done)
 }
 
+/// Returns the layer that adds these packages on top of `lower_dirs`, and builds it unless it is
+/// cached.
 fn layer(below: &str, packages: &[&str]) -> Result<PathBuf, Error> {
     let name = format!("layer-{}", digest(&format!("{below} {}", packages.join(" "))));
     // Lock per layer, so that builds of other package sets do not wait.

@@ -7,8 +7,8 @@ use super::{Error, Hosts, call, io};
 pub struct Partition<'a>(&'a Hosts);
 
 impl Hosts {
-    /// Puts the first `count` hosts in one network and the rest in another. Only the `open` ports
-    /// are reachable between the two, and this machine cannot open new ssh connections to either.
+    /// Puts the first `count` hosts in one network and the rest in another. Only `open_ports` are
+    /// reachable between the two, and this machine cannot open new ssh connections to either.
     ///
     /// # Errors
     /// If the filter cannot be installed.

@@ -25,7 +25,7 @@ pub struct Request {
     pub body: Vec<u8>,
 }
 
-/// Serves requests forever. `answer` returns the status and the JSON body.
+/// Serves requests forever. `handler` returns the status and the JSON body.
 pub fn serve(
     listener: &TcpListener,
     answer: impl Fn(&Request) -> (u16, Value) + Send + Sync + 'static,

@@ -34,7 +34,7 @@ module! {
 fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
     let choice = Choice::of(&args.gather_subset).map_err(|reason| {
         Failure::new(format!("argument `gather_subset` of `setup`: {reason}"))
-            .hint("groups are all, min, hardware, network, virtual")
+            .hint("the valid groups include all, min, hardware, network and virtual")
     })?;
     let fact_path = host.expand_home(&args.fact_path);
     let filter: Vec<&str> = args

@@ -90,7 +90,7 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
     Ok(Outcome::new().with("acl", Value::list(lines)).with("msg", msg))
 }
 
-/// Returns the `getfacl` command line that prints the ACLs that the task is about.
+/// Returns the `getfacl` command line that prints the ACLs that the task manages.
 fn getfacl_argv(args: &Args) -> Vec<String> {
     let default = args.default
         || args

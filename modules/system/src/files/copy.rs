@@ -235,7 +235,7 @@ fn resolve_dest(args: &Args, host: &mut Host, name: Option<&str>) -> Result<Path
                 "Destination directory {} does not exist",
                 parent.display()
             ))
-            .hint("make it with `file: state=directory`, or end `dest` with `/`")
+            .hint("create it with `file: state=directory`, or end `dest` with `/`")
             .into());
         }
         return resolve_if_following(args, host, args.dest.clone());
@@ -342,8 +342,8 @@ fn copy_one_file(
             dest.display()
         )));
     }
-    // Compute both digests now, so that a large file is read only once. Read errors are reported
-    // below, where the digests are used.
+    // Unless the task's result is unused, compute both digests now, so that a large file is read
+    // only once. Read errors are reported below, where the digests are used.
     if !host.unseen {
         let _ = host.files().digests(&dest, &[digest::CONTENT, "sha1"]);
     }

@@ -284,8 +284,8 @@ fn parse_time(text: &str, format: &str) -> Option<f64> {
     valid.then_some((((days * 24 + hours) * 60 + minutes) * 60 + seconds) as f64)
 }
 
-/// Implements `state: directory`: creates it and missing parents, and sets attributes, with
-/// `recurse` on all beneath it too.
+/// Implements `state: directory`: creates the directory and any missing parents, and sets its
+/// attributes. With `recurse`, also sets them on everything beneath it.
 fn ensure_directory(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
     let path = if args.follow { host.resolve(&args.path)? } else { args.path.clone() };
     if let Some(stat) = host.files().stat(&path)?
@@ -375,7 +375,7 @@ fn ensure_file(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
         None => {
             host.files().look_up_accounts(&args.desired())?;
             return Err(Failure::new(format!("file ({}) is absent, cannot continue", display_path(&args.path)))
-                .hint("`state: file` only sets attributes; `state: touch` makes an empty file, `copy` one with content")
+                .hint("`state: file` only sets attributes; `state: touch` creates an empty file, and `copy` creates a file with content")
                 .with("path", lossless_path(&args.path))
                 .with("state", "absent")
                 .into());

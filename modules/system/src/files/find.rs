@@ -82,7 +82,9 @@ struct Search<'a> {
     patterns: Vec<NamePattern>,
     excludes: Vec<NamePattern>,
     contains: Option<Pattern>,
+    /// The age limit in seconds, and whether it is an upper bound.
     age: Option<(i64, bool)>,
+    /// The size limit in bytes, and whether it is an upper bound.
     size: Option<(i64, bool)>,
     now: f64,
     found: Vec<Value>,
@@ -301,8 +303,8 @@ impl Search<'_> {
         if passes && is_file { self.content_matches(host, path) } else { Ok(Ok(passes)) }
     }
 
-    /// Returns true if the file matches `contains`, or that is not given. The inner error says why
-    /// the file could not be decoded.
+    /// Returns true if the file matches `contains`, or if `contains` is not set. The inner error
+    /// says why the file could not be decoded.
     fn content_matches(
         &self,
         host: &mut Host,

@@ -37,6 +37,8 @@ contract::module! {
     examples: [r#"{"src": "/etc/passwd"}"#],
 }
 
+/// Reads the whole file or, for `fetch`, one chunk of up to `args.most` bytes at the offset
+/// `args.from`. `args.packs` allows the chunk to be compressed.
 fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
     let shown = args.src.display().to_string();
     if !host.may_read(&args.src) {
@@ -51,7 +53,7 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
             "Unable to slurp file: {shown}: a part of the path is a file, not a directory"
         )));
     }
-    // The first chunk of a transfer also returns the cause, on which `fetch` decides.
+    // For the first chunk of a transfer, also return the cause, so that `fetch` can act on it.
     let not_a_file = |message: String, cause: &str| {
         let error = ModuleError::failed(message);
         if args.most.is_some() && args.from == 0 {

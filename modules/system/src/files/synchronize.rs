@@ -212,7 +212,8 @@ fn require_no_mounts(args: &Args, lines: &[&str], host: &mut Host) -> Result<(),
     Ok(())
 }
 
-/// Builds the rsync command line from the task's arguments.
+/// Builds the rsync command line from the task's arguments. `args.far` is the remote rsync command
+/// that the controller chose; `rsync_path` overrides it.
 fn rsync_argv(args: &Args) -> Vec<String> {
     let mut argv = vec!["rsync".to_string()];
     let mut flag = |on: bool, flag: &str| argv.extend(on.then(|| flag.to_string()));

@@ -158,7 +158,7 @@ fn parse_response(response: Response) -> Result<Json, ModuleError> {
     Err(failure.hint("check that the token has permission to edit the zone").into())
 }
 
-/// Creates, updates or deletes the DNS record through the API at the base URL `root`.
+/// Creates, updates or deletes the DNS record through the API at `base_url`.
 fn converge_record(args: &Args, root: &str, host: &mut Host) -> Result<Outcome, ModuleError> {
     let token = args
         .api_token

@@ -82,7 +82,7 @@ module! {
     ],
 }
 
-/// One setting of a zone, as it follows `--add-`, `--remove-` and `--query-`.
+/// One setting of a zone. Its `kind` completes the options `--add-`, `--remove-` and `--query-`.
 struct ZoneSetting {
     kind: &'static str,
     value: Option<String>,
@@ -207,7 +207,8 @@ fn converge_item(
     host.converge_setting(setting, &wanted, observe, build_commands).map(|_| ())
 }
 
-/// Creates or deletes the zone itself if the task names nothing in it, or sets its `target`.
+/// Sets the zone's `target` or, if the task names neither a target nor a setting, creates or
+/// deletes the zone.
 fn converge_zone(
     args: &Args,
     cli: &FirewallCli<'_>,

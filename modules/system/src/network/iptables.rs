@@ -209,7 +209,8 @@ fn validate_args(args: &Args) -> Result<(), ModuleError> {
     Ok(())
 }
 
-/// Builds an iptables command for the task's table: the operation `words`, followed by `rule`.
+/// Builds an iptables command for the task's table: `operation`, such as `-A INPUT`, followed by
+/// `rule`.
 fn command(args: &Args, program: &str, words: &[&str], rule: &[String]) -> Command {
     let mut argv = vec![program.to_string(), "-t".into(), args.table.word().into()];
     argv.extend(args.wait.iter().flat_map(|w| ["-w".to_string(), w.clone()]));

@@ -132,7 +132,7 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
         let failure = || {
             Failure::new(message)
                 .with("rc", 1)
-                .hint(format!("`key` is a line that begins with `{name}`"))
+                .hint(format!("`key` must be a line that begins with `{name}`"))
         };
         HostKeyEntry::parse(line)
             .filter(|entry| entry.lists_host(&name))

@@ -71,7 +71,8 @@ arguments! {
     }
 }
 
-/// A task's arguments: the module's own, and those that each map to one property.
+/// A task's arguments: the general ones, and the options that each map to one NetworkManager
+/// property.
 #[derive(Debug, Clone)]
 pub struct Args {
     general: Own,

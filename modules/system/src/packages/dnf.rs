@@ -126,7 +126,7 @@ pub(crate) fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleEr
     Ok(Outcome::new().with("msg", message).with("results", results).with("rc", 0))
 }
 
-/// Rejects mutually exclusive arguments.
+/// Rejects mutually exclusive arguments. `args.older` is `use`, the older name of `use_backend`.
 fn validate_args(args: &Args) -> Result<(), ModuleError> {
     let conflicts = [
         ("best|nobest", args.best.is_some() && args.nobest.is_some()),

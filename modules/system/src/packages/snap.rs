@@ -93,8 +93,7 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
     Ok(if options.is_empty() { outcome } else { outcome.with("options_changed", options) })
 }
 
-/// Returns the snap's name, taking it from the file name if `given` is a path like
-/// `NAME_REVISION.snap`.
+/// Returns the snap's name, taking it from the file name for a path like `NAME_REVISION.snap`.
 fn snap_name(given: &str) -> &str {
     let file = given.strip_suffix(".snap").map(|path| path.rsplit('/').next().unwrap_or(path));
     file.map_or(given, |file| file.split('_').next().unwrap_or(file))
@@ -122,7 +121,7 @@ fn state_value(channel: &str, enabled: bool) -> Value {
 }
 
 /// Returns the `snap` command that brings one snap into the wanted state, and its state afterwards;
-/// `None` if nothing is to do.
+/// `None` if there is nothing to do.
 fn state_command(
     args: &Args,
     given: &str,

@@ -90,7 +90,7 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
             "Needed to install the alternative, but unable to do so as we are missing the link for {}",
             args.name
         ))
-        .hint("give `link`")
+        .hint("set `link`")
         .into());
     }
     if args.state != State::Absent && host.files().stat_followed(Path::new(path))?.is_none() {
@@ -197,7 +197,7 @@ fn set_auto_mode(args: &Args, program: &str, host: &mut Host) -> Result<String, 
 }
 
 /// Builds the `--install` command for a path with its slave links. The priority is the task's, else
-/// the current one `current_priority`, else 50.
+/// `current_priority`, else 50.
 fn install_command(
     args: &Args,
     program: &str,
@@ -236,7 +236,9 @@ impl SlaveLink {
 struct LinkGroup {
     link: Option<String>,
     status: Option<String>,
+    /// The path of the selected alternative.
     value: Option<String>,
+    /// The path and priority of each alternative.
     paths: Vec<(String, i64)>,
     /// The name and link path of each slave link.
     links: Vec<(String, String)>,

@@ -43,7 +43,7 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
     };
     if args.name.len() > 64 || !args.name.split('.').all(is_valid_label) {
         let failure = Failure::new(format!("`{}` cannot be the name of a host", args.name));
-        return Err(failure.hint("letters, digits, hyphens and dots, at most 64 in all").into());
+        return Err(failure.hint("use at most 64 characters: letters, digits, hyphens and dots").into());
     }
     let file = Path::new("/etc/hostname");
     let before = host.files().read(file)?.unwrap_or_default();

@@ -56,7 +56,7 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
         .filter(|dir| !dir.is_empty())
         .map(|dir| format!("{}/defaults", dir.trim_end_matches('/')));
     let Some(program) = candidates.into_iter().find(|program| host.has_program(program)) else {
-        return Err(host.missing_program("defaults", "only macOS has it"));
+        return Err(host.missing_program("defaults", "it is only available on macOS"));
     };
     let Some(key) = args.key.as_deref() else {
         return Err(ModuleError::failed("`key` is missing"));

@@ -119,9 +119,9 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
     Ok(Outcome::new().with("name", args.name.as_str()).with("value", args.value.clone()))
 }
 
-/// Symlinks `file` into `dir` (sysctl.d) so that it applies at boot, if systemd's `reader`
-/// exists and no link points to the file yet. systemd reads only directories (sysctl.d(5)), and
-/// since Debian 13 no package ships the link.
+/// Symlinks `file` into `dir` (sysctl.d) so that it applies at boot, if the program
+/// `systemd_sysctl` exists and no link points to the file yet. systemd reads only directories
+/// (sysctl.d(5)), and since Debian 13 no package ships the link.
 fn ensure_read_at_boot(
     host: &mut Host,
     file: &Path,

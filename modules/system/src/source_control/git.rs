@@ -393,7 +393,7 @@ impl Git<'_> {
     /// labelled lists for the plan.
     ///
     /// # Errors
-    /// There are any and `force` is not set.
+    /// Fails if any would be destroyed and `force` is not set.
     fn work_at_risk(
         &self,
         host: &mut Host,

@@ -160,7 +160,7 @@ fn split_options(text: &str) -> impl Iterator<Item = &str> {
     text.split(',').map(str::trim).filter(|option| !option.is_empty() && *option != "none")
 }
 
-/// Merges the comma-separated options `given` into `existing`, replacing those of the same name and
+/// Merges the comma-separated `task_options` into `existing`, replacing those of the same name and
 /// appending the others.
 fn merge_options(existing: &str, given: &str) -> String {
     let mut all: Vec<&str> = split_options(existing).collect();
@@ -173,8 +173,8 @@ fn merge_options(existing: &str, given: &str) -> String {
     all.join(",")
 }
 
-/// Removes the options named in `given` from the comma-separated list `existing`, whatever their
-/// values.
+/// Removes the options named in `task_options` from the comma-separated list `existing`, whatever
+/// their values.
 fn remove_options(existing: &str, given: &str) -> String {
     split_options(existing)
         .filter(|known| {

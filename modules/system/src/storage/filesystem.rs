@@ -105,7 +105,7 @@ fn converge(args: &Args, added: &AddedArgs, host: &mut Host) -> Result<Outcome, 
         if command.argv[0] == "mkfs" { format!("mkfs.{kind}") } else { command.argv[0].clone() };
     if !host.has_program(&program) {
         return Err(host
-            .missing_program(&program, "install the package with the tools of this file system"));
+            .missing_program(&program, "install the package that provides this file system's tools"));
     }
     host.require_unused(&args.dev)?;
     // Wipe first: old file system or partition table signatures at other offsets would survive and

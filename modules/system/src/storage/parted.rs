@@ -369,8 +369,9 @@ fn set_flags(
     Ok(())
 }
 
-/// Runs the parted command `words` unless the partition's existence matches `wanted`, and returns
-/// true if it differed. `is_table_new` is true if the table was just created and has no partitions.
+/// Creates or removes the partition by running the parted command `operation`, unless it is already
+/// in the state `wanted`. Returns true if that is a change. `is_table_new` is true if the table was
+/// just created and has no partitions.
 fn converge_partition(
     args: &Args,
     number: u64,

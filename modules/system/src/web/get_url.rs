@@ -369,7 +369,7 @@ impl Checksum {
         }
     }
 
-    /// Fails unless the bytes have this digest; `what` names their source in the message.
+    /// Fails unless the bytes have this digest. `source` names them in the error message.
     pub(crate) fn require(&self, bytes: &[u8], what: &str) -> Result<(), Failure> {
         let found = digest::hex(&self.algorithm, bytes).unwrap_or_default();
         if found == self.hex {

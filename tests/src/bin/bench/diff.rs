@@ -10,7 +10,7 @@ use std::process::Command;
 use tests::inventories;
 use tests::program::built;
 
-/// A diff evaluates two revisions.
+/// The goal for a diff's duration, relative to a plan's. A diff evaluates two revisions.
 const MAX_PLANS: Goal = Goal::AtMost(2.0);
 const MAX_MEBIBYTES: Goal = Goal::AtMost(1024.0);
 

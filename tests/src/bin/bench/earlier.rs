@@ -89,7 +89,7 @@ fn pairs(
 }
 
 impl Pairs {
-    /// Builds the table row; `other` names the second metric.
+    /// Builds the table row. `second_metric` names the metric that was measured besides time.
     fn row(self, other: &str) -> Row {
         let seconds =
             |which: usize| median(self.samples.iter().map(|pair| pair[which][0]).collect());

@@ -45,6 +45,8 @@ fn serve<S: Future<Output = io::Result<()>> + Send + 'static>(
     Ok(())
 }
 
+/// Acts as one host's agent: sends the greeting, then responds to each task. Heartbeats (`Beat`)
+/// and `Hold` messages need no response.
 async fn host(
     input: impl AsyncRead + Unpin,
     mut output: impl AsyncWrite + Unpin,

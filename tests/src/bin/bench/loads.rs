@@ -25,7 +25,7 @@ const LOADS: [(&str, usize); 5] = [
 /// is only nine times as fast.
 const PEERS: [(&str, [f64; 2]); 2] = [("ansible-core", [20.0, 6.0]), ("mitogen", [5.0, 5.0])];
 
-/// Times each workload on one host, with its size divided by `part`.
+/// Times each workload on one host, with its size divided by `divisor`.
 pub(super) fn measure(part: usize, rounds: usize, programs: &Path) -> Result<Vec<Row>, Failure> {
     let hosts = Hosts::start_with(1, &["python3"])?;
     let folder = tempfile::tempdir()?;

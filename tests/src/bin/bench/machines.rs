@@ -41,7 +41,7 @@ pub(super) fn measure(rounds: usize) -> Result<Vec<Row>, Failure> {
         let own = times.iter().filter(|(contender, _)| *contender == wanted);
         own.map(|(_, seconds)| *seconds).collect::<Vec<f64>>()
     });
-    // Only the times of one round were measured under the same load.
+    // Compare within each round, because only those times were measured under the same load.
     let ratio = |slower: &[f64], faster: &[f64]| {
         median(slower.iter().zip(faster).map(|(slower, faster)| slower / faster).collect())
     };

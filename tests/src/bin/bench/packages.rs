@@ -41,7 +41,7 @@ const RESET: &str = r#"set -e; there=$(dpkg-query -W -f '${Package}\n' | sed -n 
 [ -z "$there" ] || dpkg --purge $there >/dev/null; apt-cache gencaches >/dev/null"#;
 
 /// Times plans and applies of the packages as a loop, as one task each and as a single task,
-/// compared with one `apt-get` call and the `ansible-playbook` in `programs`.
+/// compared with one `apt-get` call and the `ansible-playbook` in `bin_dir`.
 pub(super) fn measure(rounds: usize, programs: &Path) -> Result<Vec<Row>, Failure> {
     let hosts = Hosts::start_with(1, &["python3", "python3-apt"])?;
     copy_lists(&Hosts::start(1)?, &hosts)?;

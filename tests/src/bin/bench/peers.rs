@@ -46,7 +46,7 @@ pub(super) struct Volant {
 }
 
 impl Volant {
-    /// Returns how to run Volant on these hosts, with the ansible-core in `programs`.
+    /// Returns how to run Volant on these hosts, with the ansible-core in `bin_dir`.
     pub(super) fn find(hosts: &Hosts, programs: &Path) -> Result<Option<Volant>, Failure> {
         let path = std::env::var_os("PATH").unwrap_or_default();
         let Some(directory) = std::env::split_paths(&path).find(|it| it.join(VOLANT).is_file())

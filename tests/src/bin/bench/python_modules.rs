@@ -17,7 +17,7 @@ const BARE_FORKS_DIRECTORY: &str = "opt/bare-forks";
 /// The required speedup over each peer.
 const MIN_SPEEDUP: [(&str, f64); 3] = [("ansible-core", 5.0), ("mitogen", 4.0), (VOLANT, 1.5)];
 
-/// Applies the playbook with each tool in turn, and reports the median over all rounds. `programs`
+/// Applies the playbook with each tool in turn, and reports the median over all rounds. `bin_dir`
 /// has the executables of Ansible with its collections.
 pub(super) fn measure(rounds: usize, programs: &Path) -> Result<Vec<Row>, Failure> {
     let hosts = Hosts::start_with_sets(HOST_COUNT, &[&["python3", "python3-apt"], &["cron"]])?;
@@ -62,7 +62,8 @@ pub(super) fn measure(rounds: usize, programs: &Path) -> Result<Vec<Row>, Failur
     Ok(rows.chain([baseline]).collect())
 }
 
-/// Copies `bare_forks.py`, the two modules and their libraries to the hosts.
+/// Copies `bare_forks.py`, the two modules and their libraries to the hosts. The script runs the
+/// modules in forks of one interpreter, which gives a lower bound for any runner that forks.
 fn install_bare_forks(hosts: &Hosts, programs: &Path) -> Result<(), Failure> {
     let copy = "mkdir \"$1\" && cp \"$2\" \"$1\" && cd ../lib/python3*/site-packages && \
         cp -r --parents ansible/{module_utils,release.py} \

@@ -7,7 +7,9 @@ use std::path::Path;
 /// The measurements of one scenario.
 #[derive(Serialize)]
 pub(super) struct Row {
+    /// The scenario's name, shown in the first column.
     what: String,
+    /// The scenario's metrics, one for each column.
     figures: Vec<Metric>,
 }
 

@@ -214,7 +214,7 @@ fn contenders(hosts: &Hosts, programs: &Path) -> Result<Vec<Contender>, Failure>
     Ok(contenders)
 }
 
-/// Times one run. If `again` is set, the run must change nothing.
+/// Times one run. If `is_rerun` is set, the run must change nothing.
 pub(super) fn time(
     contender: &Contender,
     hosts: &Hosts,

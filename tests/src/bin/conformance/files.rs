@@ -67,7 +67,7 @@ pub(crate) struct Layers {
 }
 
 impl Layers {
-    /// If `far` is set, engine treats its host as a remote machine.
+    /// If `assume_remote` is set, engine treats its host as a remote machine.
     pub(crate) fn new(sources: Sources, far: bool) -> Result<Layers, Failure> {
         let folder =
             tempfile::Builder::new().prefix("layers-").tempdir_in(cache().join("conformance"))?;

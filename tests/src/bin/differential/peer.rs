@@ -47,7 +47,7 @@ pub(crate) fn apply(tool: Tool, hosts: &Hosts, playbook: &Path) -> Result<(bool,
     Ok((code == Some(0), output))
 }
 
-/// Runs a playbook and returns the exit code and the tail of the output. `words` is engine's
+/// Runs a playbook and returns the exit code and the tail of the output. `engine_args` is engine's
 /// subcommand and options; Ansible ignores it.
 pub(crate) fn run(
     tool: Tool,

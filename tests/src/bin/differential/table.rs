@@ -26,10 +26,13 @@ use std::path::PathBuf;
 struct TableFile {
     #[serde(default)]
     packages: Vec<String>,
+    /// A shell command that runs once, before all cases.
     #[serde(default)]
     once: String,
+    /// A shell command that runs before each case.
     #[serde(default)]
     before: String,
+    /// A shell command that prints the host's state after each case.
     #[serde(default)]
     look: Option<String>,
     #[serde(default)]
@@ -124,7 +127,7 @@ impl Table {
     }
 
     /// Builds a playbook that runs each case in check mode and then twice for real, and writes the
-    /// results to `answers`.
+    /// results to `results_file`.
     pub(crate) fn playbook(&self, answers: &str) -> String {
         let mut tasks = vec![self.between(None, self.cases.first(), "start".to_owned())];
         for (number, case) in self.cases.iter().enumerate() {

@@ -130,6 +130,8 @@ fn modules() -> Result<Vec<Module>, Failure> {
 /// The arguments that tests pass to each module, by module name.
 type TestedArguments = BTreeMap<String, BTreeSet<String>>;
 
+/// Scans all tests for the arguments that they pass to each module, and for the scenarios (a
+/// non-root user, a symlink) that they cover.
 fn scan_tests(modules: &[Module]) -> Result<(TestedArguments, Scenarios), Failure> {
     let mut ways = Scenarios::new();
     let mut given: TestedArguments =
@@ -278,7 +280,7 @@ fn untested<'a>(
     untested
 }
 
-/// Returns the modules that should be tested in this way but are not.
+/// Returns the modules that should be tested in this scenario but are not.
 fn missing<'a>(modules: &'a [Module], ways: &Scenarios, scenario: &'static str) -> Vec<&'a Module> {
     let is_tested = |module: &Module| {
         [&module.name]

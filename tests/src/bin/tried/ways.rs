@@ -26,10 +26,10 @@ const UNMANAGED_PATH_ARGUMENTS: [&str; 8] = [
     "binary_path",
 ];
 
-/// Pairs of a module and a way in which it is tested.
+/// Pairs of a module and a scenario in which it is tested.
 pub(crate) type Scenarios = BTreeSet<(String, &'static str)>;
 
-/// Returns the ways in which a module should be tested.
+/// Returns the scenarios in which a module should be tested.
 pub(crate) fn wanted(module: &Module) -> impl Iterator<Item = &'static str> {
     let has_path = module.arguments.iter().any(|argument| {
         argument.kind.contains("path") && !UNMANAGED_PATH_ARGUMENTS.contains(&&*argument.name)
@@ -37,7 +37,8 @@ pub(crate) fn wanted(module: &Module) -> impl Iterator<Item = &'static str> {
     [Some(USER), has_path.then_some(LINK)].into_iter().flatten()
 }
 
-/// Records the ways in which a table tests modules. `name` is the default module for its cases.
+/// Records the scenarios in which a table tests modules. `name` is the default module for its
+/// cases.
 pub(crate) fn scan_table(name: &str, text: &str, ways: &mut Scenarios) -> Result<(), Failure> {
     let table: Value = serde_yaml::from_str(text)?;
     let word = |value: &Value| value.as_str().unwrap_or_default().to_owned();

@@ -262,8 +262,8 @@ fn extract_member(
     Ok(())
 }
 
-/// Fills in the owner and group that the task left unset from the archive: by name if the host
-/// knows it and `is_numeric` is false, else by id.
+/// Copies the owner and group from the archive, unless the task sets them. Uses the name if it
+/// exists on the host and `is_numeric` is false, otherwise the numeric ID.
 fn inherit_owner(
     host: &mut Host,
     desired: &mut Desired,

@@ -44,8 +44,8 @@ fn path_escape_error(path: &Path) -> ModuleError {
 }
 
 impl Item {
-    /// Parses an entry of `_tree`, the format that preceded listings and that ledgers still
-    /// contain. Refuses a path that escapes the tree.
+    /// Parses an entry of `_tree`, an older format than `Listing` that ledgers still contain.
+    /// Refuses a path that escapes the tree.
     pub(super) fn from_legacy_entry(item: &Map) -> Result<Item, ModuleError> {
         let text = |key: &str| item.get(key).and_then(Value::as_str);
         // A name that is not UTF-8 is sent as Base64 in a separate key.
@@ -95,7 +95,7 @@ impl Item {
     }
 }
 
-/// Copies a directory of the controller, described by `listing`, to `dest` and returns the task's
+/// Copies a directory from the controller, described by `listing`, to `dest` and returns the task's
 /// result.
 pub(super) fn copy_listing(
     args: &Args,

@@ -159,8 +159,7 @@ fn save_original(args: &Args, host: &mut Host, merged: &str) -> Result<(), Modul
     }
 }
 
-/// Converts one item of `parts`, JSON text or a dictionary, into a JSON object. `number` is its
-/// index, for errors.
+/// Converts the item of `parts` at `index`, JSON text or a dictionary, into a JSON object.
 fn parse_part(part: &Value, number: usize) -> Result<Json, ModuleError> {
     let json = match part.as_str() {
         Some(text) => serde_json::from_str(text).map_err(|e| {
@@ -248,7 +247,7 @@ fn identity(item: &Json, key: Option<&str>) -> Result<String, ModuleError> {
     match key {
         Some(key) => get_path(item, key).map(canonical_json).ok_or_else(|| {
             Failure::new(format!("an item to merge has no `{key}`: {}", canonical_json(item)))
-                .hint("`key` is the dotted path, inside an item, of what identifies it")
+                .hint("`key` is the dotted path of the field that identifies an item")
                 .into()
         }),
         None => Ok(canonical_json(item)),

@@ -88,7 +88,7 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
         return Err(Failure::new(
             "Parameter 'value(s)' must be defined if state=present and allow_no_value=False.",
         )
-        .hint("`allow_no_value: true` writes the option, or the section, alone")
+        .hint("`allow_no_value: true` writes an option without a value, or an empty section")
         .into());
     }
     if args.state == State::Present
@@ -203,7 +203,7 @@ impl SectionCondition {
         let invalid = |reason: String| ModuleError::failed(format!("section_has_values: {reason}"));
         let get_field = |key: &str| given.get(key).filter(|value| !matches!(value, Value::Null));
         let option = get_field("option")
-            .ok_or_else(|| invalid("each needs an `option`".into()))?
+            .ok_or_else(|| invalid("each item needs an `option`".into()))?
             .to_string();
         let single_value = get_field("value").map(|value| vec![value.to_string()]);
         let values = single_value
@@ -230,8 +230,8 @@ impl SectionCondition {
     }
 }
 
-/// Returns the start and exclusive end of the body of the first section that has this name and all
-/// options of `conditions`. Without a section, that of the entries before the first heading.
+/// Returns the start and exclusive end of the body of the first section that has this name and
+/// meets all `conditions`. If `section` is `None`, returns the range before the first heading.
 fn section_range(
     entries: &[Entry],
     section: Option<&str>,

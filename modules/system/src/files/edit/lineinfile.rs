@@ -146,8 +146,8 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
     })
 }
 
-/// Returns the line that the task declares. There is none if `backrefs` matches nothing, or if the
-/// ledger cannot decode the file.
+/// Returns the line that the ledger records as managed by this task. Returns `None` if `backrefs`
+/// matches nothing, or if the file is not UTF-8, because the ledger could not decode it.
 fn declared_part(args: &Args, lines: &[String]) -> Result<Option<Part>, ModuleError> {
     let text = args.line.as_deref().unwrap_or_default();
     let is_searched = args.regexp.is_some() || args.search_string.is_some();
@@ -210,8 +210,8 @@ pub(crate) struct EncodedText<'a> {
 }
 
 impl<'a> EncodedText<'a> {
-    /// Reads a file and decodes it from `encoding`; a missing file has no `text`. `shown` is the
-    /// path in messages.
+    /// Reads a file and decodes it from `encoding`; a missing file has no `text`. Error messages
+    /// use `display_path`.
     pub(crate) fn read(
         host: &mut Host,
         path: &Path,
@@ -245,7 +245,7 @@ impl<'a> EncodedText<'a> {
     }
 }
 
-/// Reads a file's text, or returns `None` if it does not exist. `shown` is the path in messages.
+/// Reads a file's text, or returns `None` if it does not exist. Error messages use `display_path`.
 pub(crate) fn read_text(
     host: &mut Host,
     path: &Path,

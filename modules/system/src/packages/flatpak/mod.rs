@@ -117,7 +117,7 @@ struct Reference {
 }
 
 impl Reference {
-    /// Parses a name of the task into id and branch; for a URL, downloads the `flatpakref` file and
+    /// Parses an item of `name` into ID and branch. For a URL, downloads the `flatpakref` file and
     /// reads them from it.
     fn from_name(name: &str, args: &Args, host: &mut Host) -> Result<Reference, ModuleError> {
         if !name.starts_with("http://") && !name.starts_with("https://") {

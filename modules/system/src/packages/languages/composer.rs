@@ -189,8 +189,8 @@ fn supported_options(args: &Args, host: &mut Host) -> Result<Vec<String>, Module
         .collect())
 }
 
-/// Builds the Composer command with the arguments `words` and those of the task's flags that are in
-/// `supported`. `dry_run` makes it a dry run.
+/// Builds the Composer command with `arguments`. The task's flags are passed only if they are
+/// listed in `supported`.
 fn command(args: &Args, words: &[String], supported: &[String], dry_run: bool) -> Command {
     let mut argv = base_argv(args);
     argv.extend(args.global_command.then(|| "global".to_string()));

@@ -180,8 +180,9 @@ fn has_key(
     Ok(false)
 }
 
-/// Adds the task's keys that no keyring has yet to `keyring` or `trusted.gpg`, else to a new file
-/// that it prepends to `keyring_paths`. Returns the fingerprint of the first key given.
+/// Adds the task's keys that are not yet in any keyring, and returns the first key's fingerprint.
+/// They are written to `keyring` or, if apt still trusts it, to `trusted.gpg`. Otherwise they go in
+/// a new file, which is prepended to `keyring_paths`.
 fn add_keys(
     args: &Args,
     host: &mut Host,

@@ -308,7 +308,7 @@ fn resolve_ppa(args: &Args, ppa: &str, host: &mut Host) -> Result<(String, Strin
                 .map(|v| v.trim_matches('"').to_string());
             field.ok_or_else(|| {
                 Failure::new("cannot determine this host's release codename")
-                    .hint("give `codename`")
+                    .hint("set `codename`")
             })?
         }
     };

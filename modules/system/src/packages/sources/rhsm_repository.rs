@@ -52,7 +52,7 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
             "argument `name` of `rhsm_repository` names no repository, and `purge` would disable all",
         );
         return Err(failure
-            .hint("is the list of repositories empty? `name: '*'` with `state: disabled` means all")
+            .hint("is the list of repositories empty? To disable all, set `name: '*'` and `state: disabled`")
             .into());
     }
     let mut all = list_repositories(host)?;

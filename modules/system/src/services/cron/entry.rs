@@ -13,7 +13,7 @@ use std::path::Path;
 /// The directory that cron reads in addition to user crontabs.
 pub(super) const CRON_DIR: &str = "/etc/cron.d";
 
-/// A time field: its name, minimum, maximum, and symbolic values.
+/// A time field: its name, minimum, maximum, and the names of its values, such as `jan`.
 struct TimeField(&'static str, u32, u32, &'static [&'static str]);
 
 const TIME_FIELDS: [TimeField; 5] = [
@@ -87,7 +87,7 @@ pub(super) fn check(args: &Args, job: &str, host: &mut Host) -> Result<(), Modul
             );
             let failure = Failure::new(message);
             return Err(failure
-                .hint(format!("`{name}` is {min} to {max}{words}, `*`, `*/2`, a range or a list"))
+                .hint(format!("`{name}` must be {min} to {max}{words}, `*`, `*/2`, a range or a list"))
                 .into());
         }
         if text.trim().split(',').any(|part| field.check_item(part) == Some(false)) {

@@ -56,7 +56,7 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
         return Err(ModuleError::failed("one of the following is required: state, enabled"));
     }
     if !host.has_program("launchctl") {
-        return Err(host.missing_program("launchctl", "only macOS has it"));
+        return Err(host.missing_program("launchctl", "it is only available on macOS"));
     }
     let plist = find_plist(args, host)?;
     let plist_changed = update_plist(args, &plist, host)?;

@@ -11,7 +11,7 @@ use protocol::value::Value;
 const MAX_LISTED: usize = 10;
 
 impl Git<'_> {
-    /// Lists the local refs under the prefixes `prefixes`, as (ref name, object hash).
+    /// Lists the local refs that start with one of `prefixes`, as (ref name, object hash).
     fn local_refs(
         &self,
         host: &mut Host,

@@ -7,7 +7,7 @@ use protocol::outcome::{Failure, ModuleError};
 impl Git<'_> {
     /// With `verify_commit`, fails unless the tag or HEAD has a valid GPG signature, from a key in
     /// `gpg_allowlist` if given. Checks on every run, because a rejected checkout stays in place. A
-    /// plan skips a version that has to be `fetched`.
+    /// plan skips the check if `needs_fetch` is true, because it does not have the commit.
     pub(super) fn verify_signature(
         &self,
         host: &mut Host,

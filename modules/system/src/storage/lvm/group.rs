@@ -218,9 +218,9 @@ fn list_physical_volumes(host: &mut Host) -> Result<Vec<(String, String)>, Modul
         .collect())
 }
 
-/// Returns the commands that create, extend or reduce the group from the devices `existing` to
-/// `wanted`. `physical_volumes` are physical volumes already, `devices_to_wipe` are wiped first,
-/// and `disable_autoactivation` turns off a new group's autoactivation.
+/// Returns the commands that create, extend or reduce the group so that it has the devices `wanted`
+/// instead of `existing`. Devices that are not in `physical_volumes` are initialised with
+/// `pvcreate`, after `devices_to_wipe` have been wiped.
 fn group_commands(
     args: &Args,
     before: &Value,

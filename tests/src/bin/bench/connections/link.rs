@@ -123,7 +123,7 @@ pub(super) fn delayed_inventory(
     Ok(inventory)
 }
 
-/// Relays an ssh connection, delaying each chunk by `hold` in both directions. `rate` is in bits
+/// Relays an ssh connection, delaying each chunk by `delay` in both directions. `rate` is in bits
 /// per second.
 pub(crate) fn relay(
     host: &str,

@@ -20,7 +20,7 @@ const MAX_CONTROLLER_SHARE: Goal = Goal::AtMost(0.1);
 /// The number of concurrent connections.
 const FORKS: usize = 20;
 
-/// Plans a few tasks for `names` aliases of `count` hosts.
+/// Plans a few tasks for `alias_count` aliases of `count` hosts.
 pub(crate) fn measure(count: usize, names: usize, rounds: usize) -> Result<Vec<Row>, Failure> {
     let hosts = Hosts::start(count)?;
     let home = hosts.folder().join("home");
@@ -114,7 +114,7 @@ fn controller_cpu_seconds(
     Ok((samples[0], samples[1]))
 }
 
-/// Builds an inventory of `names` aliases, assigned to the hosts round-robin.
+/// Builds an inventory of `alias_count` aliases, assigned to the hosts round-robin.
 fn aliases(hosts: &Hosts, names: usize) -> String {
     let own = hosts.inventory("root");
     let mut text = own.split_inclusive("  hosts:\n").next().unwrap_or_default().to_owned();

@@ -61,7 +61,7 @@ pub(crate) fn playbook(folder: &Path) -> std::io::Result<()> {
     write_playbook(folder, TASKS)
 }
 
-/// Like `playbook`, with this many tasks.
+/// Writes a playbook with this many tasks, and its template.
 pub(crate) fn write_playbook(folder: &Path, tasks: usize) -> std::io::Result<()> {
     let mut text = String::from("- hosts: all\n  gather_facts: false\n  tasks:\n");
     for number in 0..tasks {

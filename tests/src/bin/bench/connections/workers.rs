@@ -63,7 +63,8 @@ fn name(worker: usize) -> String {
     format!("worker-{worker}")
 }
 
-/// Starts `workers` workers on the bus and authorizes the controller `desk` to use them.
+/// Starts `workers` workers on the bus and authorises the controller, which is named `desk`, to use
+/// them.
 fn start(bus: &Bus, workers: usize) -> Vec<Running> {
     let names: Vec<String> = (0..workers).map(name).collect();
     let names: Vec<&str> = names.iter().map(String::as_str).collect();

@@ -28,7 +28,7 @@ pub(crate) const MASTER: &str = "master";
 /// The startup output of a host that already has the agent.
 const STARTED: &str = "\nENGINE-AGENT begun\nENGINE-AGENT have\n";
 
-/// Writes a fake `ssh` to `folder`. It links each host's control socket to [`MASTER`] in the
+/// Writes a fake `ssh` to `folder`. It links each host's control socket to [`MASTER_SOCKET`] in the
 /// caller's home directory.
 pub(crate) fn program(folder: &Path) -> io::Result<PathBuf> {
     let program = folder.join("ssh");

@@ -99,13 +99,13 @@ impl Agreed {
             Change::Promote { raft_id }
                 if !self.members.get(&raft_id).is_some_and(|m| m.learner) =>
             {
-                Err(format!("{raft_id} is no learner of the cluster"))
+                Err(format!("{raft_id} is not a learner in the cluster"))
             }
             Change::Remove { raft_id } if !self.members.contains_key(&raft_id) => {
                 Err(format!("{raft_id} is not in the cluster"))
             }
             Change::Remove { raft_id } if self.voters() == [raft_id] => {
-                Err(format!("{raft_id} is the last one"))
+                Err(format!("{raft_id} is the last voter"))
             }
             change => Ok(change),
         }

@@ -25,7 +25,9 @@ pub(crate) struct Entry {
 pub(crate) struct State {
     pub(crate) raft_id: u16,
     pub(crate) term: u64,
+    /// The member that this one voted for in the current term.
     pub(crate) voted: Option<u16>,
+    /// The number of committed log entries.
     pub(crate) commit: usize,
     /// The cluster's initial node list.
     pub(crate) initial: Vec<String>,

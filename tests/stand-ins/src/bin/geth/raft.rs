@@ -208,6 +208,8 @@ impl Raft {
         }
     }
 
+    /// Makes this member the leader if it is still a candidate in `term` and has a majority of
+    /// votes.
     fn count(&self, now: &mut RaftState, term: u64, votes: &Mutex<BTreeSet<u16>>) {
         let voters = now.agreed.voters();
         let won = voters.iter().filter(|id| lock(votes).contains(id)).count() * 2 > voters.len();
@@ -270,6 +272,8 @@ impl Raft {
         }
     }
 
+    /// Applies the log's entries up to the length `to`. Exits the process if they remove this
+    /// member or give its ID to another node.
     fn commit(&self, now: &mut RaftState, to: usize) {
         for index in now.state.commit..to {
             let change = now.log[index].change.clone();
@@ -296,6 +300,8 @@ impl Raft {
         }
     }
 
+    /// Does the leader's periodic work: steps down if it has lost its majority, creates a block if
+    /// one is due, and sends entries to the other members.
     fn lead(self: &Arc<Self>, now: &mut RaftState) {
         let voters = now.agreed.voters();
         let near = |id: &&u16| {
@@ -478,6 +484,8 @@ impl Raft {
         Ok(())
     }
 
+    /// Handles a vote request and returns whether the vote is granted. `candidate_log` is the last
+    /// term and the length of the candidate's log.
     fn vote(&self, now: &mut RaftState, term: u64, from: u16, theirs: (u64, usize)) -> bool {
         let led = now.leader.is_some()
             && (now.role == Role::Leader || now.heard.elapsed() < ELECTION_TIMEOUT);
@@ -496,6 +504,9 @@ impl Raft {
         false
     }
 
+    /// Handles Raft's AppendEntries request and returns whether it is accepted. `leader` is the
+    /// sender's term and ID, and `before` is the index and term of the entry that precedes
+    /// `entries`.
     fn take(
         &self,
         now: &mut RaftState,

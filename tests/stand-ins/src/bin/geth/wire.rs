@@ -30,6 +30,7 @@ pub(crate) enum Message {
         cluster: Cluster,
         term: u64,
         from: u16,
+        /// The length of the candidate's log.
         last: usize,
         last_term: u64,
     },
@@ -38,6 +39,7 @@ pub(crate) enum Message {
         term: u64,
         from: u16,
         to: u16,
+        /// The number of log entries before `entries`: Raft's `prevLogIndex`.
         before: usize,
         before_term: u64,
         entries: Vec<Entry>,
@@ -54,6 +56,7 @@ pub(crate) enum Message {
 #[derive(Debug, Clone, Default, PartialEq, Serialize, Deserialize)]
 pub(crate) struct Answer {
     pub(crate) term: u64,
+    /// True if the vote was granted, or the entries, proposal or transactions were accepted.
     pub(crate) agrees: bool,
     /// Why the sender or its proposed change was rejected.
     pub(crate) refused: Option<String>,

@@ -154,7 +154,7 @@ fn validators(
     Ok(keys.len())
 }
 
-/// Serializes a document with sorted keys.
+/// Serialises a document with sorted keys.
 fn canonical(value: &Value) -> String {
     match value {
         Value::Object(map) => {

@@ -65,8 +65,10 @@ module_with_added_arguments! {
 #[derive(Debug)]
 struct Sources {
     format: OutputFormat,
+    /// The task's `path` list, with glob patterns expanded.
     expanded: Vec<PathBuf>,
     excluded: Vec<PathBuf>,
+    /// The expanded paths that exist and are not excluded.
     targets: Vec<PathBuf>,
     missing: Vec<PathBuf>,
     /// The directory that member names are relative to, with a trailing slash.

@@ -1,4 +1,4 @@
-//! Serializes members into an archive.
+//! Serialises members into an archive.
 
 use super::create::OutputFormat;
 use super::{Kind, Member};

@@ -22,7 +22,7 @@ pub(super) struct Transform {
     /// The number of the first match to replace, counted from 1.
     occurrence: usize,
     is_global: bool,
-    /// Indexed by [`NameKind`].
+    /// Whether the expression applies to each kind of name, indexed by [`NameKind`].
     scope: [bool; 3],
 }
 

@@ -190,8 +190,8 @@ fn validate_args(args: &Args) -> Result<(), ModuleError> {
     Ok(())
 }
 
-/// Returns the resolved path of the XML file and its text, decoded as it declares; for `xmlstring`,
-/// no path and that text.
+/// Returns the XML file's resolved path and its text, decoded from the encoding in its XML
+/// declaration. For `xmlstring`, returns that string and no path.
 fn read_source(args: &Args, host: &mut Host) -> Result<(Option<PathBuf>, String), ModuleError> {
     let Some(path) = &args.path else {
         return Ok((None, args.xmlstring.clone().unwrap_or_default()));
