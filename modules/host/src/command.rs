@@ -178,8 +178,8 @@ impl Children {
         is_uninterruptible
     }
 
-    /// Takes the lock that makes `end` wait while a file is written. Fails if `end` has been
-    /// called.
+    /// Takes the lock that makes `shut_down` wait while a file is written. Fails if `shut_down` has
+    /// been called.
     pub fn write(&self) -> Result<std::sync::MutexGuard<'_, ()>, ModuleError> {
         let writing = self.writing.lock().unwrap_or_else(PoisonError::into_inner);
         if self.are_ended() {
@@ -189,13 +189,13 @@ impl Children {
         }
     }
 
-    /// Returns true if `end` has been called, so that no more programs may start.
+    /// Returns true if `shut_down` has been called, so that no more programs may start.
     pub fn are_ended(&self) -> bool {
         self.ended.load(Ordering::SeqCst)
     }
 
-    /// Waits briefly to see whether `end` is called. During shutdown, processes are signalled one
-    /// at a time, and this one may be last.
+    /// Waits briefly to see whether `shut_down` is called. When the host shuts down, processes are
+    /// signalled one at a time, and this one may be last.
     fn wait_for_shutdown(&self) {
         let started_at = Instant::now();
         while !self.are_ended() && started_at.elapsed() < MAX_SIGNAL_DELAY {
@@ -225,7 +225,8 @@ pub(crate) struct CommandContext<'a> {
 }
 
 /// Runs a command and captures its output. Fails if it cannot start, times out, or is killed
-/// because the connection ended. A non-zero exit code is not an error.
+/// because the connection ended. A non-zero exit code is not an error. An uninterruptible (`whole`)
+/// command is never killed.
 pub(crate) fn run(command: &Command, context: &CommandContext<'_>) -> Result<Output, ModuleError> {
     let (started, command_timeout) = (Instant::now(), command.timeout);
     let deadline = command_timeout
@@ -336,8 +337,8 @@ fn start(
     }
     detach_session(&mut process, terminal.map(copy).transpose()?, !is_uninterruptible);
     let children = context.children;
-    // Hold the lock while spawning, so that `Children::end` either sees the program or prevents it
-    // from starting.
+    // Hold the lock while spawning, so that `ChildProcesses::shut_down` either sees the program or
+    // prevents it from starting.
     let mut running = children.running();
     if children.ended.load(Ordering::SeqCst) {
         return Err(ModuleError::failed(format!(
@@ -462,7 +463,8 @@ pub(crate) fn start_error(
 }
 
 /// Returns the path to execute: `program` itself, or its location in the standard directories if it
-/// is not in `PATH`. A program that the task names is searched for only in `PATH`.
+/// is not in `PATH`. A program that the task itself names (`of_task`) is searched for only in
+/// `PATH`.
 fn program_path(command: &Command, context: &CommandContext<'_>, program: &str) -> PathBuf {
     let find_in_standard_directories = || {
         STANDARD_PROGRAM_DIRECTORIES

@@ -45,7 +45,7 @@ impl LargeContent {
     /// # Panics
     /// Panics if the range is out of bounds.
     pub fn part(&self, range: Range<usize>) -> LargeContent {
-        assert!(range.start <= range.end && range.end <= self.len(), "no such part");
+        assert!(range.start <= range.end && range.end <= self.len(), "range out of bounds");
         LargeContent {
             backing: self.backing.clone(),
             range: self.range.start + range.start..self.range.start + range.end,

@@ -262,6 +262,8 @@ impl Accounts<'_> {
         Ok(())
     }
 
+    /// Sets the password hash with `chpasswd`, adding or removing the `!` lock prefix as
+    /// `desired.locked` requires. Does nothing if the task sets no password.
     fn set_password(&mut self, name: &str, desired: &DesiredUser) -> Result<(), ModuleError> {
         let Some(hash) = &desired.password else { return Ok(()) };
         let hash = match desired.locked {
@@ -279,9 +281,10 @@ impl Accounts<'_> {
         )
     }
 
-    /// Resolves a group's name or number to its name and, if known, its GID. In a plan, a group
-    /// that an earlier task may create is assumed or makes the result unknown; any other missing
-    /// group is an error.
+    /// Resolves a group's name or number to its name and, if known, its GID.
+    ///
+    /// A missing group is an error, unless an earlier task in the plan may create it. In that case,
+    /// the plan either assumes that the group exists or reports the result as unknown.
     fn group_argument(&mut self, group: &str) -> Result<(String, Option<u32>), ModuleError> {
         match self.group(group)? {
             Some(found) => Ok((found.name, found.gid)),
@@ -295,6 +298,8 @@ impl Accounts<'_> {
         }
     }
 
+    /// Records and creates a new user. A plan adds the user, its group and its home directory to
+    /// the overlay instead.
     fn create_user(&mut self, name: &str, desired: &DesiredUser) -> Result<User, ModuleError> {
         self.require_valid_name(USER, name)?;
         self.require_unused_id(USER, name, desired.uid, desired.non_unique)?;
@@ -509,7 +514,7 @@ impl Accounts<'_> {
         argv
     }
 
-    /// Applies `desired` to `user` as the plan expects it, records the result in the overlay, and
+    /// Predicts the user's state after `desired` is applied, stores that state in the overlay, and
     /// returns it.
     fn predict(&mut self, name: &str, mut user: User, desired: &DesiredUser) -> User {
         let group = desired.group.clone().unwrap_or_else(|| self.primary_group_of(&user));

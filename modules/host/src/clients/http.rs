@@ -283,9 +283,8 @@ impl Host {
         }
     }
 
-    /// Converts a failure that earlier tasks might prevent through their effects on other hosts and
-    /// services. Returns `ModuleError::Unknown` in a plan that has such tasks, and otherwise the
-    /// failure itself.
+    /// In a plan, turns a failure into `ModuleError::Unknown` if earlier tasks might prevent it
+    /// through their effects on other hosts and services. Otherwise returns the failure itself.
     pub fn defer_failure(&self, failure: Failure) -> ModuleError {
         if self.earlier_tasks_may_fix() {
             ModuleError::Unknown(format!("currently fails: {}", failure.message))
@@ -326,7 +325,7 @@ fn percent_decode(path: &str) -> String {
     crate::formats::percent::decode(path)
 }
 
-/// A function that sends a request, such as [`ask`].
+/// A function that sends a request, such as [`send_request`].
 pub(crate) type Client = fn(&Request) -> Result<Response, HttpError>;
 
 /// The reason why a request produced no response.
@@ -345,8 +344,8 @@ pub enum HttpError {
     },
 }
 
-/// The reason in [`HttpError::Request`] if the host name has no address. The enum is released, so
-/// it cannot get a variant for that.
+/// The reason in [`HttpError::Request`] if the host name cannot be resolved. Adding a variant for
+/// this would break the public API.
 const HOST_NOT_FOUND: &str = "the host name is not known";
 
 impl HttpError {

@@ -130,6 +130,8 @@ impl Host {
 }
 
 impl Session {
+    /// Connects to one server, starts a session and, if `login` is given, authenticates with that
+    /// scheme and credential.
     fn open(name: &str, port: u16, login: Option<(&str, &str)>) -> Result<Session, SessionError> {
         let mut last = std::io::Error::other("the host name could not be resolved");
         for address in (name, port).to_socket_addrs()? {
@@ -245,8 +247,8 @@ impl Session {
         self.remove_at(path, recursive.then_some(MAX_REMOVAL_DEPTH), &mut MAX_REMOVAL_NODES.clone())
     }
 
-    /// Removes a node and, if `levels` is `Some`, its descendants to at most that depth. `left` is
-    /// the remaining budget of nodes; exceeding either limit fails.
+    /// Removes a node and, if `max_depth` is `Some`, its descendants to at most that depth. Fails
+    /// if the tree is deeper, or has more descendants than `remaining_nodes`.
     fn remove_at(
         &mut self,
         path: &str,
@@ -353,6 +355,7 @@ impl Session {
 impl Drop for Session {
     fn drop(&mut self) {
         let mut record = RecordWriter::default();
+        // Opcode -11 closes the session.
         record.int(self.xid + 1).int(-11);
         let _ = self.send(&record.0);
     }

@@ -53,7 +53,8 @@ impl ForkServer {
         set_timeouts(&control, context)?;
         let mut process = std::process::Command::new(program_path(command, context, program));
         process.arg0(program).args(arguments).stdin(OwnedFd::from(servers_end));
-        // A runtime sets up its streams for the type of file that it finds, and jobs get pipes.
+        // A runtime configures its streams at startup according to their file type. Jobs write to
+        // pipes, so the server must start with pipes too.
         process.stdout(Stdio::piped()).stderr(Stdio::piped());
         set_environment(&mut process, command, context);
         // The server must outlive a killed agent briefly, in order to kill the running job.
@@ -96,8 +97,9 @@ impl Drop for ForkServer {
 }
 
 impl ForkedJob {
-    /// Runs the job and captures its output. Messages call it `name`. Fails if it times out, if the
-    /// connection ends, or if the server dies. A non-zero exit code is not an error.
+    /// Runs the job and captures its output. `name` identifies the job in error messages. Fails if
+    /// it times out, if the connection ends, or if the server dies. A non-zero exit code is not an
+    /// error.
     pub(crate) fn run(
         self,
         name: &str,
@@ -106,7 +108,8 @@ impl ForkedJob {
         let ForkedJob { pid, socket, stdout, stderr } = self;
         let (started, children) = (Instant::now(), context.children);
         {
-            // With this lock, `Children::end` either sees the job or prevents it from starting.
+            // With this lock, `ChildProcesses::shut_down` either sees the job or prevents it from
+            // starting.
             let mut running = children.running();
             if children.are_ended() {
                 return Err(ModuleError::failed(format!(

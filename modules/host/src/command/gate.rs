@@ -17,7 +17,8 @@ use std::path::Path;
 /// program is unlikely to reuse such high numbers.
 const MIN_INHERITED_FD: i32 = 100;
 
-/// The pipes of a gate.
+/// Pauses a program until the agent approves its changes. A hook in the program reports them on one
+/// pipe, and waits for approval on the other.
 #[derive(Debug)]
 pub(crate) struct Gate {
     report: PipeReader,
@@ -131,8 +132,8 @@ impl PausedProgram {
         context: &CommandContext<'_>,
     ) -> Result<(GateOutcome, Output), ModuleError> {
         let PausedProgram { started, mut answer, report } = self;
-        // Register the program before opening the gate, so that `Children::end` either waits for it
-        // or keeps the gate closed.
+        // Register the program before opening the gate, so that `ChildProcesses::shut_down` either
+        // waits for it or keeps the gate closed.
         started.register_as_running(context.children);
         let is_shutting_down = context.children.are_ended();
         let has_passed = is_approved && !is_shutting_down && answer.write_all(b"\n").is_ok();

@@ -106,8 +106,8 @@ impl Streams {
         self.watch_until(exit_fd.as_ref().map(AsFd::as_fd), || child.try_wait(), deadline, children)
     }
 
-    /// Like `watch`, for any process. `try_wait` returns its exit status once it has exited, and
-    /// `exit_fd`, if there is one, then becomes readable.
+    /// Like `capture_until_exit`, for any process. `try_wait` returns its exit status once it has
+    /// exited, and `exit_fd`, if there is one, then becomes readable.
     pub(super) fn watch_until(
         &mut self,
         exit_fd: Option<BorrowedFd<'_>>,

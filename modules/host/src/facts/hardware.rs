@@ -22,8 +22,8 @@ pub(super) fn gather(facts: &mut Facts) {
     );
 }
 
-/// Parses `/proc/cpuinfo` into the processor facts. `allowed` is how many processors this process
-/// may use.
+/// Parses `/proc/cpuinfo` into the processor facts. `usable_cpus` is how many processors this
+/// process may use.
 fn processors(cpuinfo: &str, allowed: usize) -> Vec<(&'static str, Value)> {
     let mut processor_list = Vec::new();
     let mut sockets = HashSet::new();

@@ -8,6 +8,8 @@ use protocol::value::{Map, Value};
 use std::path::Path;
 
 impl Host {
+    /// Returns the `ansible_local` facts, keyed by file name without `.fact`. If a file cannot be
+    /// loaded, its value is the error message.
     pub(super) fn local_facts(&mut self, directory: &Path) -> Result<Map, ModuleError> {
         let mut found = Map::default();
         // A directory that is missing or unreadable has no facts.

@@ -23,7 +23,7 @@ pub use subsets::Choice;
 
 /// A group of facts that is gathered together.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-#[expect(missing_docs, reason = "the words are Ansible's")]
+#[expect(missing_docs, reason = "the variants are Ansible's `gather_subset` names")]
 pub enum Subset {
     Min,
     Hardware,

@@ -56,7 +56,7 @@ fn sizes(path: &str) -> Map {
 }
 
 /// Returns the size and inode facts of the file system at `path`, or `None` if the query hangs for
-/// longer than `time`.
+/// longer than `timeout`.
 pub fn sizes_within(path: &str, time: Option<Duration>) -> Option<Map> {
     let Some(time) = time else { return Some(sizes(path)) };
     let (sender, receiver) = mpsc::channel();

@@ -301,6 +301,8 @@ const DISTRIBUTIONS: [(&str, &str, &str); 32] = [
     ("flatcar", "Flatcar", "Flatcar"),
 ];
 
+/// Builds the `distribution*` and `os_family` facts from the fields of `/etc/os-release` and the
+/// contents of `/etc/debian_version`.
 pub(super) fn distribution(
     release: &HashMap<String, String>,
     debian_version: Option<&str>,

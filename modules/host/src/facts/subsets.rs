@@ -64,7 +64,7 @@ impl Choice {
         Ok(Choice { wanted, parts, excluded, dependencies })
     }
 
-    /// Returns the subsets to gather. Filter their facts with [`Choice::holds`].
+    /// Returns the subsets to gather. Filter their facts with [`FactSelection::includes`].
     pub fn groups(&self) -> Vec<Subset> {
         super::ALL
             .into_iter()

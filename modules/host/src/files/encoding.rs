@@ -48,7 +48,8 @@ impl Encoding {
 }
 
 /// Converts text between encodings with the host's `iconv`, so that the C library's tables need not
-/// be embedded in this program.
+/// be embedded in this program. Fails with `Helpless` if `iconv` cannot be run, and with `Unfit` if
+/// it rejects the text.
 fn convert_with_iconv(
     text: &[u8],
     from: &str,
@@ -111,7 +112,7 @@ pub fn encoding_failure(
 /// Decodes bytes in the encoding `name`.
 ///
 /// # Errors
-/// Fails if the encoding is unknown or the bytes are invalid in it.
+/// Fails if the encoding is unknown, or with `Unfit` if the bytes are invalid in it.
 pub fn decode(bytes: &[u8], name: &str, host: &mut Host) -> Result<String, EncodingError> {
     let utf8 = |bytes: Vec<u8>| String::from_utf8(bytes).map_err(|_| EncodingError::Unfit);
     match Encoding::of(name) {
@@ -125,7 +126,7 @@ pub fn decode(bytes: &[u8], name: &str, host: &mut Host) -> Result<String, Encod
 /// Encodes text in the encoding `name`.
 ///
 /// # Errors
-/// Fails if the encoding is unknown or cannot represent the text.
+/// Fails if the encoding is unknown, or with `Unfit` if it cannot represent the text.
 pub fn encode(text: &str, name: &str, host: &mut Host) -> Result<Vec<u8>, EncodingError> {
     match Encoding::of(name) {
         Encoding::Ascii if !text.is_ascii() => Err(EncodingError::Unfit),

@@ -43,7 +43,7 @@ impl Files<'_> {
         }
     }
 
-    /// Returns true if the path itself is a symlink that `require_trusted` rejects.
+    /// Returns true if the path itself is a symlink that `require_trusted_symlink` rejects.
     pub(super) fn is_untrusted_symlink(&self, path: &Path) -> Result<bool, ModuleError> {
         let at = self.resolve(path, false)?;
         Ok(self.stat_resolved(&at)?.is_some_and(|stat| {

@@ -61,7 +61,7 @@ impl Files<'_> {
         }
     }
 
-    /// Reads at most `max_bytes` bytes of a file, starting at offset `from`. Follows symlinks.
+    /// Reads at most `max_bytes` bytes of a file, starting at `offset`. Follows symlinks.
     pub fn part(&mut self, path: &Path, from: u64, max_bytes: u64) -> Result<Vec<u8>, ModuleError> {
         let at = self.resolve(path, true)?;
         if let Some(known) = self.known_partial_content(&at)? {
@@ -98,7 +98,7 @@ impl Files<'_> {
         self.content_at(path, &self.resolve(path, true)?, stat)
     }
 
-    /// Reads the file `at`, which is the resolved form of `path`.
+    /// Reads the file at `resolved`, which is `path` with its symlinks resolved.
     fn content_at(
         &mut self,
         path: &Path,
@@ -172,7 +172,7 @@ impl Files<'_> {
     }
 
     /// Returns a directory's sorted entry names as strings, or `None` if it does not exist. Names
-    /// that are not UTF-8 are converted lossily and cannot be opened; see [`Files::names`].
+    /// that are not UTF-8 are converted lossily and cannot be opened; see [`Files::entry_names`].
     pub fn list(&mut self, path: &Path) -> Result<Option<Vec<String>>, ModuleError> {
         let names = self.names(path)?;
         Ok(names.map(|names| {
@@ -274,7 +274,7 @@ impl Files<'_> {
         }
     }
 
-    /// Returns the metadata of `at`, a path already resolved by `resolve`, with the plan's overlay
+    /// Returns the metadata of a path already resolved by `resolve`, with the plan's overlay
     /// applied. Returns `None` if it does not exist.
     pub(crate) fn stat_resolved(&self, at: &Path) -> Result<Option<Stat>, ModuleError> {
         let real = || system::stat(at).map_err(|e| failed("stat", at, &e));

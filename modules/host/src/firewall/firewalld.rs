@@ -32,8 +32,8 @@ impl Firewall<'_> {
             .collect())
     }
 
-    /// Returns, for each port range in `openings`, whether it is in the runtime configuration, or
-    /// in the permanent one if `permanent` is true.
+    /// Returns, for each port range, whether it is in the runtime configuration, or in the
+    /// permanent one if `permanent` is true.
     fn configured_openings(
         &mut self,
         openings: &[OpenPorts],

@@ -28,6 +28,8 @@ impl Firewall<'_> {
         Ok(if output.success() { output.text() } else { String::new() })
     }
 
+    /// Returns the runtime and permanent state of each port range. An address family whose INPUT
+    /// chain blocks nothing counts as open.
     pub(super) fn observe_iptables(
         &mut self,
         openings: &[OpenPorts],

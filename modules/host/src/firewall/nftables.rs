@@ -7,7 +7,7 @@ use protocol::outcome::{Failure, ModuleError};
 use serde_json::Value as Json;
 use std::path::Path;
 
-/// The file that persists openings across reboots. The main ruleset file includes it.
+/// The file that keeps ports open across reboots. The main ruleset file includes it.
 const PERSISTENT_RULES_FILE: &str = "/etc/nftables.d/engine.nft";
 const INCLUDE: &str = "include \"/etc/nftables.d/engine.nft\"";
 const RULESETS: [&str; 2] = ["/etc/nftables.conf", "/etc/sysconfig/nftables.conf"];
@@ -18,12 +18,13 @@ struct Chain {
     family: String,
     table: String,
     name: String,
+    /// The port ranges that the chain accepts, each with the nft handle of its rule.
     rules: Vec<(Rule, u64)>,
 }
 
 impl Chain {
-    /// Returns true if the chain's address family applies to the opening's source, or the opening
-    /// has none.
+    /// Returns true if the chain's address family matches the port range's source address, or if
+    /// any source is allowed.
     fn applies_to(&self, opening: &OpenPorts) -> bool {
         match opening.ipv6() {
             None => true,

@@ -97,8 +97,8 @@ fn parse_zone_entries(text: &str) -> BTreeSet<Entry> {
     found
 }
 
-/// Returns the `firewall-cmd` commands that turn the permanent configuration `permanent` into the
-/// runtime one `runtime`.
+/// Returns the `firewall-cmd` commands that turn the `permanent` configuration into the `runtime`
+/// one.
 fn restore_commands(runtime: &BTreeSet<Entry>, permanent: &BTreeSet<Entry>) -> Vec<String> {
     let line = |verb: &str, (zone, kind, value): &Entry| {
         format!("firewall-cmd --zone={zone} --{verb}-{kind}={}", quoted(value))

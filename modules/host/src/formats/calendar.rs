@@ -64,7 +64,8 @@ pub fn civil(days: i64) -> (i64, u32, u32) {
     (yoe + era * 400 + i64::from(month <= 2), month, day)
 }
 
-/// Converts a date to days since 1970; the inverse of [`civil`]. The date is not validated.
+/// Converts a date to days since 1970; the inverse of [`civil_from_days`]. The date is not
+/// validated.
 pub fn days_from_civil(year: i64, month: i64, day: i64) -> i64 {
     // Years start in March here, which puts the leap day last.
     let (year, month) = if month > 2 { (year, month - 3) } else { (year - 1, month + 9) };

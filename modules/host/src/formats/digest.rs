@@ -65,11 +65,11 @@ pub fn of(mut source: impl Read, algorithms: &[&str]) -> io::Result<Vec<String>>
     Ok(hashers.into_iter().map(IncrementalHasher::sum).collect())
 }
 
-/// Like `of`, but uses one thread per algorithm if the input is large, because hashing is slower
-/// than reading.
+/// Like `compute`, but uses one thread per algorithm if the input is large, because hashing is
+/// slower than reading.
 ///
 /// # Errors
-/// See [`of`].
+/// See [`compute`].
 pub fn side_by_side(mut source: impl Read, algorithms: &[&str]) -> io::Result<Vec<String>> {
     let mut head = Vec::new();
     (&mut source).take(CHUNK_BYTES).read_to_end(&mut head)?;

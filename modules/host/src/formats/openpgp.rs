@@ -116,6 +116,8 @@ struct Packet<'a> {
 }
 
 impl Packet<'_> {
+    /// Parses the packet at the start of `input`, with an old-format or new-format header. Returns
+    /// `None` if it is truncated, or has a partial or indeterminate length.
     fn read(from: &[u8]) -> Option<Packet<'_>> {
         let first = *from.first()?;
         if first & 0x80 == 0 {

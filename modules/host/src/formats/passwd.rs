@@ -2,7 +2,7 @@
 
 /// One line of `/etc/passwd`.
 #[derive(Debug, Clone, Default, PartialEq, Eq)]
-#[expect(missing_docs, reason = "the words are those of passwd(5)")]
+#[expect(missing_docs, reason = "the fields are described in passwd(5)")]
 pub struct PasswdEntry {
     pub name: String,
     pub uid: u32,
@@ -14,7 +14,7 @@ pub struct PasswdEntry {
 
 /// One line of `/etc/group`.
 #[derive(Debug, Clone, Default, PartialEq, Eq)]
-#[expect(missing_docs, reason = "the words are those of group(5)")]
+#[expect(missing_docs, reason = "the fields are described in group(5)")]
 pub struct GroupEntry {
     pub name: String,
     pub gid: u32,

@@ -1,5 +1,5 @@
-//! Compares paths and parts with their recorded state. In a plan, the planned changes count as
-//! made.
+//! Compares paths, and managed parts of files such as lines and blocks, with their recorded state.
+//! In a plan, the planned changes count as made.
 
 use super::model::{
     Aspects, CRONTAB, Content, Deployment, Entry, Profile, ResourceId, TaskRecord, digest,
@@ -42,7 +42,8 @@ pub(super) fn link_target(stat: &Stat) -> String {
         .unwrap_or_default()
 }
 
-/// Returns true if a file or link still has the recorded content.
+/// Returns true if a file or link still has the recorded content. If the record has no digest,
+/// compares the file's size and modification time (`mark`).
 pub(super) fn has_content(
     host: &mut Host,
     path: &Path,
@@ -104,7 +105,7 @@ pub(super) fn profile(host: &mut Host, user: &str) -> Result<Option<Profile>, Mo
     }))
 }
 
-/// Returns the crontab that a container represents, addressed as in its task. `None` if its user no
+/// Returns the crontab with this resource ID, addressed as in its task. `None` if its user no
 /// longer exists.
 pub(super) fn crontab(
     host: &mut Host,
@@ -250,8 +251,8 @@ impl Containers {
     }
 }
 
-/// Returns the change that would restore a path, if the declared `aspects` differ from its record.
-/// `task` is the last task that declared it.
+/// Returns the change that would restore a path, if its declared `aspects` (content, mode, owner or
+/// group) differ from its record. `task` is the last task that declared it.
 pub(super) fn path_difference(
     host: &mut Host,
     path: &Path,

@@ -212,8 +212,8 @@ impl<'a> Checker<'a> {
             return None;
         }
         let aspects = self.paths.get(&id).map(|(aspects, _)| *aspects);
-        // Format 1 has no baselines. If the file is as the run left it, a later task has overridden
-        // this one.
+        // A format 1 ledger does not record which differences remained when the run ended. If the
+        // file is as the run left it, the difference means that a later task overrode this one.
         let entry = self
             .deployment
             .resources

@@ -25,7 +25,9 @@ struct Activity {
     aspects: Aspects,
     /// The position of the last declaration that changed it.
     last_change: Option<usize>,
+    /// The file's size and modification time before the first task that used it.
     first_mark: Option<String>,
+    /// The file's size and modification time after the last task that used it.
     last_mark: Option<String>,
 }
 
@@ -41,8 +43,8 @@ pub(super) struct RunActivity<'r> {
 }
 
 impl<'r> RunActivity<'r> {
-    /// `changed_tasks` is the controller's count for this host, which includes the tasks that ran
-    /// as other users.
+    /// Summarises a run's declarations by resource. `changed_tasks` is the controller's count for
+    /// this host, which includes the tasks that ran as other users.
     pub(super) fn new(
         declarations: &'r [Declaration],
         changed_tasks: usize,
@@ -202,7 +204,8 @@ impl<'r> RunActivity<'r> {
     }
 
     /// Records a file's content, unless it may include data from somebody else. Prune would then
-    /// remove that data as unchanged.
+    /// remove that data as unchanged. Outside edits are detected by size and modification time
+    /// (`mark`).
     fn observe_content(
         &self,
         host: &mut Host,
@@ -327,7 +330,7 @@ fn observe_named(
             .transpose()?
             .flatten();
     }
-    // Such as a checkout that was removed after a build.
+    // A later step may have deleted a checkout, for example after a build.
     let is_removed_path = entry.kind == "checkout"
         && !entry.absent
         && entry.name.starts_with('/')

@@ -60,6 +60,7 @@ struct Done {
     /// The response as a protocol frame, encrypted if it is secret.
     #[serde(with = "messages::bytes")]
     answer: Vec<u8>,
+    /// True if `answer` is encrypted.
     sealed: bool,
     failed: bool,
     changed: bool,
@@ -129,6 +130,7 @@ struct Log {
     ids: HashSet<String>,
     /// The latest fingerprint of each path that a step affected.
     left: BTreeMap<String, String>,
+    /// The run that last started or resumed this journal, and the host's boot ID at that time.
     begun: Option<(RunIdentity, String)>,
     /// The steps that started a change and did not finish.
     open: HashSet<String>,
@@ -335,8 +337,9 @@ impl Steps {
         Some(Beginning { file: log.out.as_ref()?.try_clone().ok()?, line })
     }
 
-    /// Appends a step's result to the journal. `changed`: it made changes before the interruption;
-    /// `diverges`: the resumed run diverges here.
+    /// Appends a step's result to the journal. `changed` is true if the step made changes before
+    /// the interruption. `diverges` is true if the resumed run diverges from the interrupted one
+    /// here.
     ///
     /// # Errors
     /// Returns a message if the journal cannot be written.
@@ -360,8 +363,8 @@ impl Steps {
         written.map_err(|e| format!("cannot write {}: {}", file.display(), io_error_message(&e)))
     }
 
-    /// Records that the run continued although this step failed, so that a resumed run reuses its
-    /// result.
+    /// Appends a `Stands` entry, which records that the run continued although this step failed. A
+    /// resumed run then reuses the step's result.
     pub fn mark_failure_final(&mut self, step: &Step) {
         if let Some((_, log)) = self.log(step) {
             // If this write fails, the step just runs again on resume.
@@ -369,8 +372,8 @@ impl Steps {
         }
     }
 
-    /// Marks the journals as entered in the ledger. `has_succeeded`: the run succeeded everywhere,
-    /// so they are renamed to `.done`.
+    /// Marks the journals as recorded in the ledger. If the run succeeded on every host
+    /// (`has_succeeded`), also renames them to `.done`.
     pub fn close(&mut self, has_succeeded: bool) {
         for (file, log) in &mut self.logs {
             // If this write fails, the steps are entered in the ledger again.
@@ -420,6 +423,7 @@ impl Done {
         })
     }
 
+    /// Returns the step's ledger record, converting it from the old format (`seen`) if necessary.
     fn declaration(&self) -> Option<Declaration> {
         self.declaration.clone().or_else(|| self.seen.clone().map(version1::declaration_of))
     }
@@ -494,7 +498,8 @@ impl Log {
         self.done[first..].iter_mut().for_each(|done| done.is_unconfirmed = false);
     }
 
-    /// Applies one journal entry to the state in memory.
+    /// Applies one journal entry to the state in memory. `Begun` starts a run, `Began` starts a
+    /// step's change, `Stands` makes a failure final, and `Left` updates path fingerprints.
     fn apply_entry(&mut self, line: Line) {
         match &line {
             Line::Began(id) => self.confirm_probes(id),

@@ -44,8 +44,8 @@ impl Ledger {
         owners.into_iter().map(merge).collect()
     }
 
-    /// Moves a deployment to another name. If the target already has a record of the same resource,
-    /// that record is kept.
+    /// Moves a deployment to another name, and assigns its tasks to the repository clone
+    /// `clone_id`. If the target already has a record of the same resource, that record is kept.
     pub(super) fn move_deployment(&mut self, from: &Name, to: &Name, clone: Option<String>) {
         let is_source = |deployment: &Deployment| {
             deployment.project == from.project && deployment.host == from.host
@@ -208,7 +208,8 @@ impl Deployment {
                 };
             }
             if task.version1_resources.is_some() && is_rerun {
-                // The task now reports its parts, which this entry represented.
+                // The task now reports the lines or blocks that it manages, so its placeholder
+                // claim is obsolete.
                 task.claims.retain(|claim| !is_edit(claim));
             }
         }
@@ -321,6 +322,8 @@ fn update_entry(
 }
 
 /// Builds the record of a task that has run, with the claims that it keeps from its earlier record.
+/// `since` is the run that first declared the task, and `set` is the last run in which it changed
+/// something.
 fn record(declaration: &Declaration, predecessor: Option<&TaskRecord>, run: &str) -> TaskRecord {
     let mut task = declaration.task.clone();
     task.claims = declaration.findings.iter().map(|finding| finding.claim.clone()).collect();

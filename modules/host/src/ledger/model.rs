@@ -138,11 +138,13 @@ pub(super) enum Removal {
     /// Its module may create data that cannot be generated again, such as a private key.
     #[default]
     Never,
-    /// It was created to hold a part.
+    /// It was created to hold a managed line or block, and is removed once it is empty.
     IfEmpty,
+    /// It is removed if it still has the recorded content.
     IfUnchanged,
 }
 
+/// The recorded content of a file, a part of a file, or a link's target.
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(default)]
 pub(super) struct Content {
@@ -221,6 +223,7 @@ pub(super) struct TaskRecord {
     pub(super) version1_resources: Option<Vec<version1::Resource>>,
 }
 
+/// Whether the project still declares a task. The strings are the ID of the first run that did not.
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "snake_case")]
 pub(super) enum Status {
@@ -236,8 +239,10 @@ pub(super) enum Status {
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "snake_case")]
 pub(super) enum Check {
+    /// Comparing the recorded state is enough.
     #[default]
     StateOnly,
+    /// The task is also planned again.
     Replay,
     /// The task cannot be planned by itself.
     Impossible,

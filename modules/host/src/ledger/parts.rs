@@ -82,6 +82,7 @@ impl Part {
         Part { replaces: line.map(|line| bare(line).to_owned()), ..self }
     }
 
+    /// Returns true if `text` contains this part.
     pub(super) fn is_in(&self, text: &str) -> bool {
         let lines: Vec<&str> = text.split_inclusive('\n').collect();
         keys(&self.kind, &lines).any(|key| key.is_some_and(|key| key == self.key))

@@ -9,7 +9,8 @@ pub(super) fn keeps_content(traits: &ModuleTraits, args: &Map) -> bool {
     traits.keeps_content || traits.keeps_content_unless_forced && flag(args, "force") == Some(false)
 }
 
-/// Returns true if a task sets more of its paths than the ledger records.
+/// Returns true if a task sets state that the ledger does not record: a whole tree (`recurse`),
+/// `chattr` attributes or a hard link.
 pub(super) fn sets_unrecorded_state(args: &Map) -> bool {
     let is_given = |name: &str| args.get(name).is_some_and(|value| !matches!(value, Value::Null));
     flag(args, "recurse") == Some(true)

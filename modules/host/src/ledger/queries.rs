@@ -224,7 +224,7 @@ pub(super) fn with_answer(mut response: Response, answer: &impl Serialize) -> Re
     response
 }
 
-/// Returns true if `RunLog::answer` handles this request.
+/// Returns true if `RunLog::handle_query` handles this request.
 pub fn is_query(request: &Request) -> bool {
     request.args.contains_key(QUERY_ARGUMENT)
         || request.undo.as_ref().is_some_and(|undo| !undo.disturbs)

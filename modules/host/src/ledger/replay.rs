@@ -94,7 +94,8 @@ pub(super) fn baseline(
     changes(host, modules, task).map(|changes| Ok(changes?.iter().flat_map(digests).collect()))
 }
 
-/// Returns what a task would change now, apart from the differences that its run has left.
+/// Returns what a task would change now, ignoring the differences that already existed when its run
+/// ended (`accepted`).
 pub(super) fn differences(
     host: &mut Host,
     modules: ModuleRegistry<'_>,
@@ -118,6 +119,8 @@ pub(super) fn differences(
     Some(changes)
 }
 
+/// Returns a digest that identifies one difference, so that it can be recognised later without
+/// storing its value.
 fn difference_digest(change: &Change, field: Option<&Field>) -> String {
     // An edit that a later task has overridden stays overridden, whatever else changes in the file.
     let value = field

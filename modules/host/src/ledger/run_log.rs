@@ -1,5 +1,5 @@
-//! An agent's part of the current run: it answers queries, and writes the run into the ledger when
-//! it ends.
+//! Collects what an agent declares during the current run, answers the controller's ledger queries,
+//! and writes the run into the ledger when it ends.
 
 use super::compare::Containers;
 use super::final_state::{RunActivity, positions_by_task};
@@ -228,7 +228,7 @@ impl RunLog {
     }
 
     /// Plans or performs the removal of one task's orphans. Returns the response and the orphans
-    /// that are kept.
+    /// that are kept. `request.owes` lists the handlers that a removal notifies.
     fn remove(
         &mut self,
         host: &mut Host,
@@ -570,6 +570,7 @@ impl Ledger {
         }
     }
 
+    /// Keeps only the latest `MAX_RUNS_PER_PROJECT` runs of each project.
     fn trim_history(&mut self) {
         let mut counts: HashMap<String, usize> = HashMap::new();
         self.runs.reverse();

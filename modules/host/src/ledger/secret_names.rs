@@ -30,8 +30,7 @@ impl TaskSecrets {
     /// get another field.
     pub const ARGUMENT: &str = "_secrets";
 
-    /// Adds a task's secrets to its request. `is_hidden` is true under `no_log`, when any argument
-    /// may be secret.
+    /// Adds a task's secrets to its request. If `is_no_log` is true, any argument may be secret.
     pub fn attach<'t>(
         request: &mut Request,
         texts: impl Iterator<Item = &'t str>,

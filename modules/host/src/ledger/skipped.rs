@@ -45,6 +45,7 @@ pub(super) struct Recorded<'a> {
     pub(super) resource_names: Vec<&'a str>,
 }
 
+/// Returns the file of a `file:line` location.
 pub(super) fn file_of(place: &str) -> &str {
     place.rsplit_once(':').map_or(place, |(file, _)| file)
 }
@@ -96,15 +97,15 @@ impl SkippedTasks {
         self.includes.insert(target.unwrap_or_default().to_owned());
     }
 
-    /// Records that the task at `place` has run.
+    /// Records that the task at `location` (`file:line`) has run.
     pub fn visit(&mut self, place: &str) {
         if !self.visited_files.contains(file_of(place)) {
             self.visited_files.insert(file_of(place).to_owned());
         }
     }
 
-    /// Returns true if the task that was recorded with this name and place may be among the skipped
-    /// ones.
+    /// Returns true if the task that was recorded with this name and `file:line` may be among the
+    /// skipped ones.
     pub fn may_contain_task(&self, name: &str, place: &str) -> bool {
         self.may_contain(&Recorded { name, place, module: None, resource_names: Vec::new() })
     }

@@ -43,7 +43,8 @@ pub struct Declaration {
     pub(super) links: IndexSet<ResourceId>,
     /// The files that it has read without declaring them.
     pub(super) reads: IndexSet<ResourceId>,
-    /// The module's trait of this name. A journal is merged without access to the registry.
+    /// A copy of `ModuleTraits::writes_companion_files`, because a journal is merged without access
+    /// to the module registry.
     #[serde(default)]
     pub(super) writes_companion_files: bool,
 }
@@ -125,7 +126,7 @@ impl TrackedTask {
         if request.record.is_none() && !request.live {
             return None;
         }
-        // A hasher has random keys.
+        // `RandomState` is randomly seeded, so agents with equal request IDs get different values.
         let mut declaration = Declaration {
             id: Some(RandomState::new().hash_one(request.id)),
             writes_companion_files: traits.writes_companion_files,
@@ -364,7 +365,7 @@ impl Host {
     }
 
     fn tracker(&mut self) -> Option<&mut TrackedTask> {
-        // A live module run may be rehearsed as a plan first.
+        // During an apply, a module may first be run as a plan. That dry run must not be tracked.
         let is_live = self.live;
         self.memory.module_run.get_mut::<TrackedTask>().filter(|tracker| tracker.is_live == is_live)
     }

@@ -33,8 +33,8 @@ fn entries(
     let owns_files = modules::owns_files(&task.module);
     let holds_part =
         modules::adds_parts(&task.module) && matches!(resource.kind.as_str(), "file" | CRONTAB);
-    // Format 1 marked a file as made, for all of its tasks, once any of them had added a part.
-    // `whole` is reliable.
+    // Format 1 marked a file as created (`made`), for all of its tasks, once any of them had added
+    // a part. Only `whole` proves that the project created the file itself.
     let origin = match (resource.made, edited.contains(&id)) {
         (false, _) => Origin::Existing,
         (true, true) if !resource.whole => Origin::Unknown,
@@ -342,6 +342,7 @@ pub(super) fn ledger_for_undo(undo: &Undo) -> Ledger {
     ledger
 }
 
+/// Describes a kept orphan in format 1. `given_up` is true if it can never be pruned.
 pub(super) fn retained(orphan: &Orphan, why: String) -> RetainedResource {
     RetainedResource {
         resource: resource_of(&orphan.entry),

@@ -27,6 +27,7 @@ pub(super) struct Difference {
 }
 
 impl Accounts<'_> {
+    /// Returns the attributes in which `user` differs from `desired`.
     pub(super) fn differences(
         &mut self,
         user: &User,
@@ -113,6 +114,8 @@ impl Accounts<'_> {
         Ok(found)
     }
 
+    /// Appends the differences in account expiry and password ageing to `found`. The `least` and
+    /// `most` fields are the minimum and maximum password age.
     fn expiry_differences(&self, user: &User, desired: &DesiredUser, found: &mut Vec<Difference>) {
         let shadow = user.shadow.clone().unwrap_or_default();
         let local = desired.local && has_program("lchage");
@@ -160,6 +163,8 @@ impl Accounts<'_> {
         }
     }
 
+    /// Appends a difference in the password hash to `found` or, if the hash matches, a difference
+    /// in the lock.
     fn password_differences(
         &self,
         user: &User,

@@ -93,8 +93,8 @@ impl Drop for Tunnel {
     }
 }
 
-/// Connects to a Docker Engine by Unix socket, SSH, TCP or TLS, with `timeout` as the timeout;
-/// `None` or zero means no timeout.
+/// Connects to a Docker Engine by Unix socket, SSH, TCP or TLS. A `timeout` of `None` or zero means
+/// no timeout.
 pub(super) fn open(
     engine: &Engine,
     timeout: Option<Duration>,
@@ -143,8 +143,7 @@ pub(super) fn open(
     Ok(Box::new(tls_handshake(&request, engine.tls_hostname.as_deref().unwrap_or(name), stream)?))
 }
 
-/// Connects to the first reachable address of `host:port`, with `timeout` as the timeout for each
-/// attempt.
+/// Connects to the first reachable address of `host:port`. `timeout` applies to each attempt.
 fn connect_tcp(authority: &str, timeout: Option<Duration>) -> Result<TcpStream, String> {
     let mut last_error = "the host name is not known".to_string();
     for address in authority.to_socket_addrs().map_err(|e| e.to_string())? {

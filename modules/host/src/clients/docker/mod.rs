@@ -216,8 +216,8 @@ impl Host {
 }
 
 impl Engine {
-    /// Sends a request, with the timeout capped by `time_left`, and returns the response. The error
-    /// names the engine's address and the cause.
+    /// Sends a request and returns the response. The timeout is the request's (`patience`) or else
+    /// the engine's, capped by `time_left`. The error names the engine's address and the cause.
     fn send_request(&self, call: &Call, time_left: Option<Duration>) -> Result<Answer, String> {
         let path = match &self.version {
             Some(version) => format!("/v{version}{}", call.path),

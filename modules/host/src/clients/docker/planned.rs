@@ -57,7 +57,7 @@ fn empty_engine_response(path: &str) -> Answer {
             .find(|network| path.strip_prefix("/networks/") == network["Name"].as_str())
         {
             Some(network) => network,
-            None => return error_response(404, "there is nothing yet"),
+            None => return error_response(404, "no such object"),
         },
     };
     Answer { status: 200, body: response.to_string().into_bytes(), ..Answer::default() }

@@ -30,8 +30,8 @@ pub struct InterceptedRequest {
 
 impl Host {
     /// Dry-runs a Docker CLI command and returns its output and the modifying requests that it
-    /// made. `program` builds the command from the proxy's address. If the plan adds the engine to
-    /// a swarm, the proxy responds as the manager of an empty swarm.
+    /// made. `build_command` receives the proxy's address. If the plan adds the engine to a swarm,
+    /// the proxy responds as the manager of an empty swarm.
     ///
     /// # Errors
     /// Fails if the command cannot be run.

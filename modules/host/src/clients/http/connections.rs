@@ -155,8 +155,8 @@ impl PooledClient {
     }
 }
 
-/// Sends a request over a pooled connection if there is one, and over a `new` one if there is none
-/// or it fails other than by timeout. Returns the connection with the response.
+/// Sends a request over a pooled connection. Falls back to `new_client` if the pool has none, or if
+/// that connection fails for a reason other than a timeout. Returns the client with the response.
 pub(super) fn send_pooled(
     request: &Request,
     http_request: &HttpRequest<()>,

@@ -98,8 +98,8 @@ impl<In: Transport> Transport for AbsoluteTargetTransport<In> {
     }
 }
 
-/// Inserts `start` before the path in the request line, turning `GET /x …` into
-/// `GET http://host/x …`.
+/// Inserts `url_prefix` before the path in the request line, turning `GET /x …` into `GET
+/// http://host/x …`.
 fn with_absolute_target(request: &[u8], start: &str) -> Vec<u8> {
     let method =
         request.iter().position(|byte| *byte == b' ').map_or(0, |space_index| space_index + 1);

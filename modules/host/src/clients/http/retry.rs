@@ -14,7 +14,7 @@ const MAX_RETRIES_AFTER_ERROR: u32 = 2;
 const MAX_RETRY_DELAY: Duration = Duration::from_secs(60);
 
 /// Returns how long to wait before retrying after this response, from `Retry-After` or exponential
-/// backoff, or `None` if the response is final. `tries` is the number of previous retries.
+/// backoff, or `None` if the response is final. `retries` is the number of previous retries.
 pub fn pause(method: &str, response: &Response, tries: u32) -> Option<Duration> {
     let retry_after = response
         .header("retry-after")

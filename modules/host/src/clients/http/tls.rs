@@ -74,6 +74,7 @@ impl TlsConnector {
         }
     }
 
+    /// Returns the rustls configuration, building it on first use.
     fn settings(&self) -> Result<Arc<ClientConfig>, Error> {
         if let Some(settings) = self.settings.get() {
             return Ok(settings.clone());

@@ -78,8 +78,7 @@ impl FromValue for Flags {
 }
 
 impl Flags {
-    /// Returns the attribute bits that result from applying these flags to the current bits
-    /// `current`.
+    /// Returns the attribute bits that result from applying these flags to `current`.
     pub fn apply(self, current: u32) -> u32 {
         match self.sign {
             '+' => current | self.bits,
@@ -156,8 +155,8 @@ impl Files<'_> {
         unsafe { rustix::ioctl::ioctl(file, rustix::ioctl::Getter::<GET_VERSION, u32>::new()).ok() }
     }
 
-    /// Returns the attribute bits of the entry that `stat` describes. `at` must be a resolved path
-    /// without symlinks.
+    /// Returns the `chattr` attribute bits of the entry that `stat` describes. `resolved` must
+    /// contain no symlinks.
     pub fn flags(&self, at: &Path, stat: &Stat) -> Option<u32> {
         if !matches!(stat.kind, FileKind::File | FileKind::Directory) {
             return None;
@@ -171,7 +170,8 @@ impl Files<'_> {
         calls::flags(&open(at).ok()?).ok()
     }
 
-    /// Adds the attributes to a change if they differ.
+    /// Adds an `attributes` field to `change` if `wanted` would alter the path's `chattr`
+    /// attributes. Fails if the file system does not support them.
     pub fn with_flags(
         &self,
         change: Change,

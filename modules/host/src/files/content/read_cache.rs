@@ -94,7 +94,7 @@ impl ReadCache {
         Ok(digests)
     }
 
-    /// Returns the cache entry for a file, unless it is stale.
+    /// Returns the cache entry for a file's device and inode (`stamp.place`), unless it is stale.
     fn fresh_entry(&mut self, stamp: Stamp) -> Option<&mut CacheEntry> {
         self.files.get_mut(&stamp.place).filter(|cached| cached.stamp == stamp)
     }

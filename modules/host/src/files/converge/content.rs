@@ -22,6 +22,9 @@ const COMPARE_CHUNK_BYTES: usize = 1 << 20;
 impl Files<'_> {
     /// Returns the step that gives a regular file its desired content and attributes, or no step if
     /// it already has them.
+    ///
+    /// The change shows a digest instead of text for a file in a large batch (`desired.brief`), or
+    /// a new file from an archive (`desired.packed`).
     pub(super) fn file_steps(
         &mut self,
         path: &Path,
@@ -159,7 +162,7 @@ impl Files<'_> {
         )
     }
 
-    /// Returns true if the file at `at` already has this content. Returns false if it is
+    /// Returns true if the file at `resolved` already has this content. Returns false if it is
     /// unreadable.
     fn has_same_content(&mut self, at: &Path, stat: &Stat, content: &Content) -> bool {
         match content {
@@ -197,7 +200,7 @@ impl Files<'_> {
     }
 
     /// Returns an existing file's content for a diff: its text, or its digest if it is large,
-    /// binary or secret, or if `is_brief` is true.
+    /// binary or secret, or if `digest_only` is true.
     fn shown_content(
         &mut self,
         at: &Path,

@@ -238,7 +238,7 @@ impl Files<'_> {
         Ok(vec![Step { at, change, operation: StepAction::Remove, attributes }])
     }
 
-    /// Fails unless the parent of `at` is a directory; `path` is the name for messages.
+    /// Fails unless the parent of `resolved` is a directory; `path` is the name for messages.
     pub(super) fn require_directory(&mut self, path: &Path, at: &Path) -> Result<(), ModuleError> {
         let Some(directory) = at.parent() else { return Ok(()) };
         match self.stat_resolved_or_unknown(directory)? {
@@ -259,7 +259,7 @@ impl Files<'_> {
         }
     }
 
-    /// Fails unless a link can be created at `at`. It may replace a file, a link or an empty
+    /// Fails unless a link can be created at `resolved`. It may replace a file, a link or an empty
     /// directory, or be a new entry in an existing directory.
     fn require_replaceable(
         &mut self,

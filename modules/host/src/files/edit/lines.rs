@@ -17,7 +17,8 @@ pub struct Lines {
     /// The lines with their endings, as decoded by [`encoding::lossless`].
     all: Vec<String>,
     end: &'static str,
-    /// If true, written lines always end in `end`, even if they replace a line with another ending.
+    /// If true, written lines always end in `line_ending`, even if they replace a line with another
+    /// ending.
     strict: bool,
 }
 
@@ -34,7 +35,7 @@ impl Lines {
         Lines { end: end_of(text), all, strict: false }
     }
 
-    /// Like `read`, but every written line ends in a plain `\n`. Use this for files whose parser
+    /// Like `parse`, but every written line ends in a plain `\n`. Use this for files whose parser
     /// treats a carriage return as part of the line.
     pub fn read_strictly(text: &str) -> Lines {
         Lines { end: "\n", strict: true, ..Lines::read(text) }
@@ -210,8 +211,8 @@ pub fn refused(text: &str, why: &str) -> ModuleError {
     .into()
 }
 
-/// Rewrites a failure from `refused` to name the module's argument that held the value. Returns
-/// other errors unchanged.
+/// Rewrites a failure from `invalid_value_error` to name the module's argument that held the value.
+/// Returns other errors unchanged.
 pub fn with_argument_name(error: ModuleError, module: &str, arguments: &Map) -> ModuleError {
     let ModuleError::Failed(mut failure) = error else { return error };
     if let Some(Refused(text)) = failure.refused.take().map(|refused| *refused)

@@ -43,9 +43,9 @@ impl Host {
         Ok(backup_path)
     }
 
-    /// Writes a file whose content `generate` generates with the program `generator`, and hides
-    /// that content in the recorded change. A plan uses a placeholder instead of calling
-    /// `generate`. Returns the backup's path, if one was made.
+    /// Writes a file with the content that `generate` returns. The recorded change names the
+    /// program `generator` instead of showing that content. A plan uses a placeholder and does not
+    /// call `generate`. Returns the backup's path, if one was made.
     pub fn write_generated(
         &mut self,
         path: &Path,

@@ -53,7 +53,7 @@ impl Host {
         self.memory.module_run.get::<TraversalCache>()?.names.get(&(database, id)).cloned()
     }
 
-    /// Caches the name of a user or group ID during a directory traversal (`pass_through`).
+    /// Caches the name of a user or group ID during a directory traversal (`with_traversal_cache`).
     pub(crate) fn cache_account_name(&mut self, database: &'static str, id: u32, name: &str) {
         if let Some(cache) = self.memory.module_run.get_mut::<TraversalCache>() {
             cache.names.insert((database, id), name.to_owned());
@@ -73,8 +73,8 @@ impl Files<'_> {
         (path.parent()? == directory).then(|| Some((at.clone(), path.file_name()?)))?
     }
 
-    /// Caches the parent of `at` as the resolved parent of the absolute `path` during a directory
-    /// traversal (`pass_through`).
+    /// Caches the parent of `resolved` as the resolved parent of the absolute `path` during a
+    /// directory traversal (`with_traversal_cache`).
     pub(in crate::files) fn cache_parent(&self, path: &Path, at: &Path) {
         let Some(cache) =
             self.host.memory.module_run.get::<TraversalCache>().filter(|_| path.is_absolute())

@@ -233,9 +233,9 @@ impl Files<'_> {
             .map(|creator| Origin { by: creator.to_owned(), is_partly_known: false })
     }
 
-    /// Returns the step's change with its old values marked unknown if the earlier task `by` may
-    /// have created the path, and records in the overlay what stays uncertain. Must be called after
-    /// the step is stored there.
+    /// Returns the step's change with its old values marked unknown if the earlier task `creator`
+    /// may have created the path, and records in the overlay what stays uncertain. Must be called
+    /// after the step is stored there.
     pub(in crate::files) fn with_unknown_old_values(
         &mut self,
         step: &Step,
@@ -271,8 +271,8 @@ impl Files<'_> {
         change
     }
 
-    /// Marks as certain, in the overlay, the assumed mode, owner and group of a path that `desired`
-    /// sets.
+    /// Records in the overlay that the attributes which `desired` sets (mode, owner or group) are
+    /// now known instead of assumed.
     pub(in crate::files) fn declare_attributes(&mut self, at: &Path, desired: &Desired) {
         if let Some(Some(node)) = self.host.overlay.nodes.get_mut(at)
             && let Some(assumed_attributes) = &mut node.supposed

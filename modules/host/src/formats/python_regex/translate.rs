@@ -298,7 +298,7 @@ impl<'s> Translator<'s> {
         Ok(Member::Literal(code))
     }
 
-    /// Returns the number of the group with this name, or the number that `group` spells.
+    /// Resolves a group reference, which is a name or a decimal number, to the group's number.
     fn group_number(&self, group: &str) -> Result<usize, String> {
         let by_name =
             || self.names.iter().position(|name| *name == Some(group)).map(|index| index + 1);

@@ -84,8 +84,8 @@ impl Editor<'_> {
         format!("Can't process Xpath {} in order to spawn nodes!", self.shown)
     }
 
-    /// Creates nodes and sets values until an expression is true at the element `at`. Supports only
-    /// paths, `and` and `path = literal`.
+    /// Creates nodes and sets values until an expression is true at the element `context_node`.
+    /// Supports only paths, `and` and `path = literal`.
     fn satisfy(&mut self, expression: &Expression, at: Id) -> Result<(), String> {
         match (expression, self.evaluate_at(expression, at)?) {
             (_, Found::Bool(true)) => Ok(()),
@@ -145,8 +145,8 @@ impl Editor<'_> {
         Ok(())
     }
 
-    /// Returns the nodes that `path` selects from `at`, after creating them and their ancestors if
-    /// there are none.
+    /// Returns the nodes that `path` selects from `context_node`, after creating them and their
+    /// ancestors if there are none.
     fn find_or_create(&mut self, path: &Path, at: Id) -> Result<Vec<Item>, String> {
         let expression = Expression::Path(path.clone());
         if let Found::Items(items) = self.evaluate_at(&expression, at)?
@@ -182,6 +182,7 @@ impl Editor<'_> {
         }
     }
 
+    /// Returns the name in a step's node test, with its prefix resolved to a namespace URI.
     fn name_of(&self, step: &Step) -> Result<Name, String> {
         let Test::Name(prefix, local) = &step.test else {
             return Err(self.cannot_create_message());
@@ -210,8 +211,8 @@ impl Editor<'_> {
         copies
     }
 
-    /// Adds copies of `children` at each selected element: as its last children if `beside` is
-    /// `None`, after it if `Some(true)`, before it if `Some(false)`.
+    /// Adds copies of `children` at each selected element: as its last children if `insert_after`
+    /// is `None`, after it if `Some(true)`, before it if `Some(false)`.
     pub fn add(
         &mut self,
         expression: &Expression,

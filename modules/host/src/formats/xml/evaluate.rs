@@ -195,7 +195,7 @@ impl Evaluator<'_> {
         Ok(kept)
     }
 
-    /// Returns the nodes on an axis, nearest first.
+    /// Returns the nodes on an axis, nearest first. `Axis::Own` is XPath's `self` axis.
     fn axis(&self, axis: Axis, from: Item) -> Vec<Item> {
         let node = from.node;
         let parent =

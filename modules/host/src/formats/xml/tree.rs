@@ -55,7 +55,7 @@ impl Name {
 
 /// A node's type and content.
 #[derive(Debug, Clone, PartialEq, Eq)]
-#[expect(missing_docs, reason = "the words are those of XML")]
+#[expect(missing_docs, reason = "these are standard XML terms")]
 pub enum Kind {
     Document,
     Element {
@@ -84,15 +84,16 @@ pub struct Node {
 /// An XML document. Node 0 is the document node. Removed nodes stay in the arena without a parent.
 #[derive(Debug, Clone)]
 pub struct Tree {
-    /// All nodes, indexed by [`Id`].
+    /// All nodes, indexed by [`NodeId`].
     pub nodes: Vec<Node>,
     declaration: Option<String>,
     doctype: Option<String>,
     /// The expanded value and source spelling of each text or attribute that references the
     /// document's entities, keyed by node and attribute name.
     written: HashMap<(Id, String), (String, String)>,
-    /// The whitespace before each top-level node. `tail` holds the whitespace after the last one.
+    /// The whitespace before each top-level node.
     gaps: HashMap<Id, String>,
+    /// The whitespace after the last top-level node.
     tail: String,
 }
 

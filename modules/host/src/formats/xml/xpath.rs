@@ -10,7 +10,7 @@ const MAX_DEPTH: usize = 60;
 
 /// An XPath expression.
 #[derive(Debug, Clone, PartialEq)]
-#[expect(missing_docs, reason = "the words are those of XPath")]
+#[expect(missing_docs, reason = "these are standard XPath terms")]
 pub enum Expression {
     Text(String),
     Number(f64),
@@ -44,7 +44,7 @@ pub struct Step {
 
 /// A node test.
 #[derive(Debug, Clone, PartialEq)]
-#[expect(missing_docs, reason = "the words are those of XPath")]
+#[expect(missing_docs, reason = "these are standard XPath terms")]
 pub enum Test {
     /// Matches elements or attributes by prefix and local name. `*` matches any.
     Name(String, String),
@@ -56,7 +56,7 @@ pub enum Test {
 
 /// An XPath axis.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-#[expect(missing_docs, reason = "the words are those of XPath")]
+#[expect(missing_docs, reason = "these are standard XPath terms")]
 pub enum Axis {
     Ancestor,
     AncestorOrSelf,
@@ -69,6 +69,7 @@ pub enum Axis {
     Parent,
     Preceding,
     PrecedingSibling,
+    /// The `self` axis. `Self` is a Rust keyword.
     Own,
 }
 

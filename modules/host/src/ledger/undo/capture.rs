@@ -47,7 +47,7 @@ const SECRET: &str = "the previous content may be secret, and was not kept (see 
 
 /// The recording of one request.
 struct Capture {
-    /// The encoded [`Recording`], which is decoded at the first change.
+    /// The encoded [`UndoRecording`], which is decoded at the first change.
     argument: Value,
     secrets: TaskSecrets,
     /// True if the task's files come from the playbook, which can write them again.
@@ -62,6 +62,7 @@ struct Capture {
     warnings: Vec<String>,
 }
 
+/// A resource whose old state is recorded, and whose new state is not yet.
 struct Watched {
     resource: Resource,
     detail: Detail,
@@ -78,7 +79,7 @@ struct Recorder<'a> {
 }
 
 impl Host {
-    /// Removes the [`Recording`] from a request, and records its changes until
+    /// Removes the [`UndoRecording`] from a request, and records its changes until
     /// [`Host::end_undo_recording`].
     pub fn begin_undo_recording(
         &mut self,
@@ -104,7 +105,8 @@ impl Host {
     /// could not be recorded.
     pub fn end_undo_recording(&mut self, response: &mut Response) {
         if self.memory.agent.get::<Capture>().is_some_and(|capture| !capture.watched.is_empty()) {
-            // A failed module has been planned again since, under a timeout.
+            // Switch back to live mode: a module that failed may have been run again as a plan,
+            // with a timeout.
             self.begin(true, Vec::new());
             self.after_path_change(0);
         }
@@ -145,16 +147,17 @@ impl Host {
         }
     }
 
-    /// Records the state of the resolved path `at` before a change. If its content may change, this
-    /// includes everything below it. Returns the value for `after_path_change`.
+    /// Records the state of a resolved path before a change. `content` and `flags` are true if its
+    /// content or its `chattr` attributes may change; content includes everything below a
+    /// directory. Returns the index to pass to `after_path_change`.
     pub(crate) fn before_path_change(&mut self, at: &Path, content: bool, flags: bool) -> usize {
         let first = self.memory.agent.get::<Capture>().map_or(0, |capture| capture.watched.len());
         self.with_recorder(&mut |recorder| recorder.watch_path(at, Detail { content, flags }));
         first
     }
 
-    /// Records the new state of the resources that have been watched since `first`. Otherwise that
-    /// happens when the request ends.
+    /// Records the new state of the watched resources from index `first_index` on. Without this
+    /// call, that happens when the request ends.
     pub(crate) fn after_path_change(&mut self, first: usize) {
         self.with_recorder(&mut |recorder| {
             let watched = &mut recorder.capture.watched;

@@ -17,6 +17,7 @@ pub(super) struct History {
     pub(super) restarts: IndexMap<Resource, bool>,
     /// The label and reason of each change that cannot be undone.
     pub(super) irreversible: Vec<(String, String)>,
+    /// The directories that hold the runs' logs and saved contents.
     pub(super) directories: Vec<PathBuf>,
     /// The paths that did not exist before the oldest run, including temporary ones.
     new_paths: HashSet<String>,
@@ -59,7 +60,8 @@ fn matches(state: &State, recorded: &State) -> bool {
     }
 }
 
-/// Returns a state with the fields of a recorded one.
+/// Returns `state` overwritten with the fields of `recorded`, or `None` if the resource was
+/// recorded as absent. If their kinds differ, only the recorded fields are kept.
 fn merge_states(state: State, recorded: &State) -> State {
     let recorded = recorded.as_ref()?;
     let mut state =
@@ -69,8 +71,8 @@ fn merge_states(state: State, recorded: &State) -> State {
 }
 
 impl History {
-    /// Reads the logs of these runs, which are in chronological order. Other users may have made
-    /// all changes of a run, and the controller reports expired runs, so both are skipped.
+    /// Reads the logs of these runs, which are in chronological order. Skips runs in which this
+    /// user made no changes, and expired runs, which the controller reports.
     pub(super) fn read(owner: &Name, runs: &[String]) -> History {
         let mut history = History::default();
         for (number, id) in runs.iter().enumerate() {
@@ -106,6 +108,7 @@ impl History {
         path.match_indices('/').any(|(end, _)| self.new_paths.contains(&path[..end]))
     }
 
+    /// Merges one log record into the history. `run` is the index of its run, oldest first.
     fn add(&mut self, run: usize, is_unfinished_undo: bool, record: Record) {
         match record {
             Record::Before { resource, state, is_secret, unsaved } => {
@@ -206,8 +209,9 @@ impl ResourceHistory {
         newest_first.fold(None, |state, transition| merge_states(state, &transition.before))
     }
 
-    /// Reverts one run after another, starting from the `current` state, until it finds a change
-    /// that no run has made.
+    /// Computes the state to restore by reverting the runs from newest to oldest, starting from
+    /// `current`. Stops at a state that no run produced, so that an outside change is not
+    /// overwritten.
     pub(super) fn target(&self, current: &State) -> Target {
         let mut state = current.clone();
         if matches(current, &self.original()) {

@@ -201,7 +201,7 @@ impl StepRequest {
     }
 }
 
-/// What a step has left to do.
+/// The result of an undo step: what it did not restore, and what it leaves to later steps.
 #[derive(Debug, Default, Serialize, Deserialize)]
 #[non_exhaustive]
 pub struct StepAnswer {

@@ -49,7 +49,8 @@ pub(in crate::ledger) struct Restore<'a> {
     packages: PackagePlan,
 }
 
-/// One attempt at a step. A restricted step may be rehearsed before it is performed.
+/// One execution of an undo step. If the step's changes need approval, it may run as a plan before
+/// it runs live.
 struct Attempt<'a> {
     host: &'a mut Host,
     history: &'a History,

@@ -188,7 +188,8 @@ pub(super) fn read_content(directories: &[PathBuf], hash: &str) -> Option<Vec<u8
 /// Appends to the undo data of one run.
 pub(super) struct Writer {
     pub(super) recording: Recording,
-    /// True if this run has written a secret into a crontab. The ledger has that only afterwards.
+    /// True if this run has written a secret into a crontab. The ledger records that only when the
+    /// run ends.
     pub(super) has_secret_cron_entry: bool,
     directory: PathBuf,
     log: File,
@@ -273,7 +274,7 @@ impl Writer {
         let file =
             OpenOptions::new().write(true).create(true).truncate(true).mode(0o600).open(&path);
         if let Err(error) = file.and_then(|mut file| file.write_all(content)) {
-            // If a partial copy stays, its digest reveals it.
+            // If the removal fails, `read_content` rejects the partial copy by its digest.
             let _ = fs::remove_file(&path);
             return Err(cannot_write(&self.directory, &error));
         }

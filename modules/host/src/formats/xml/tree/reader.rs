@@ -151,8 +151,8 @@ impl<'a> Reader<'a> {
         Ok(())
     }
 
-    /// Appends text to the open element, merging it with a text node just before. `written` is its
-    /// source spelling, if it uses entities.
+    /// Appends text to the open element, merging it with a preceding text node. `source` is the
+    /// text with its entity references unexpanded, if it has any.
     fn append_text(&mut self, text: String, written: Option<String>) {
         let last = self.tree.nodes[self.top()].children.last().copied();
         let Some((id, before)) = last.and_then(|id| match &mut self.tree.nodes[id].kind {

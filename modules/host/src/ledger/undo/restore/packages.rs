@@ -100,6 +100,7 @@ impl PackagePlan {
         plan
     }
 
+    /// Leaves a package out of the transaction, and records why.
     fn keep(&mut self, name: &str, reason: &str) {
         self.remains.push((format!("package {name}"), reason.to_owned()));
     }

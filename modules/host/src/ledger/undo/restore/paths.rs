@@ -197,7 +197,8 @@ impl<'a> Attempt<'a> {
             }
         }
         if history.is_secret && entry.is_some() && self.host.is_live() {
-            // The last apply may have left it without secrets, and later plans would then show it.
+            // The last apply may have recorded this file as not secret. Later plans would then show
+            // the restored secrets.
             storage::mark_secret(path).map_err(ModuleError::failed)?;
         }
         let flags = wanted.get("flags").map(|letters| Value::from(format!("={letters}")));
