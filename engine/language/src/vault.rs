@@ -81,7 +81,7 @@ pub fn seal(plain: &[u8], secret: &Secret) -> Result<String> {
 /// Encrypts with `salt`, if given, which makes the result deterministic.
 ///
 /// # Errors
-/// The same as [`seal`].
+/// The same as [`encrypt`].
 pub fn seal_with(plain: &[u8], secret: &Secret, salt: Option<&[u8]>) -> Result<String> {
     if let Some(salt) = salt {
         return Ok(encrypt_with_salt(plain, secret, salt));
@@ -134,7 +134,7 @@ impl Vault {
     /// Decrypts a ciphertext, and also returns the password that decrypted it.
     ///
     /// # Errors
-    /// The same as [`Vault::open`].
+    /// The same as [`Vault::decrypt`].
     pub fn decrypt_and_identify(&self, text: &str, place: &Place) -> Result<(Arc<[u8]>, &Secret)> {
         if self.secrets.is_empty() {
             return Err(Box::new(self.password_error(Vault::id_of(text).as_deref()).at(place)));
@@ -175,7 +175,7 @@ impl Vault {
     /// redaction.
     ///
     /// # Errors
-    /// The same as [`Vault::open`].
+    /// The same as [`Vault::decrypt`].
     pub fn text(&self, text: &str, place: &Place) -> Result<Arc<str>> {
         let plain: Arc<str> = byte_text::lossless(&self.open(text, place)?).into();
         self.remember(plain.clone());
@@ -241,7 +241,7 @@ impl Vault {
     /// result is cached until the file changes.
     ///
     /// # Errors
-    /// The same as [`Source::read`] and [`Vault::open`].
+    /// The same as [`Source::read`] and [`Vault::decrypt`].
     pub fn source(&self, path: impl AsRef<Path>) -> Result<Source> {
         let path = path.as_ref();
         self.source_cache.of(path, || self.plain(Source::read(path)?))
@@ -251,7 +251,7 @@ impl Vault {
     /// other source is returned unchanged.
     ///
     /// # Errors
-    /// The same as [`Vault::open`].
+    /// The same as [`Vault::decrypt`].
     pub fn plain(&self, source: Source) -> Result<Source> {
         if crate::confinement::is_active()
             && let Some(placeholder) = self.placeholder_for(&source)
@@ -281,7 +281,7 @@ impl Vault {
     /// Decrypts a file's bytes; `None` if they are not encrypted with Ansible Vault.
     ///
     /// # Errors
-    /// The same as [`Vault::open`].
+    /// The same as [`Vault::decrypt`].
     pub fn content(&self, path: &Path, bytes: &[u8]) -> Result<Option<Arc<[u8]>>> {
         if !is_encrypted(bytes) {
             return Ok(None);

@@ -18,7 +18,7 @@ use std::sync::{Arc, Mutex, OnceLock};
 pub use crate::compat::fingerprint::*;
 
 /// The number of PBKDF2-HMAC-SHA256 rounds for secrets.
-const PBKDF2_ROUNDS: NonZeroU32 = NonZeroU32::new(100_000).expect("more than none");
+const PBKDF2_ROUNDS: NonZeroU32 = NonZeroU32::new(100_000).expect("the round count is not zero");
 
 impl Fingerprint {
     /// Returns true if both fingerprints have the same new value, apart from the path of the

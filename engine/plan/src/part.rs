@@ -41,7 +41,7 @@ impl<'t> TextPattern<'t> {
     }
 }
 
-/// Returns true if `text` matches `shown`, in which each placeholder for an unknown or redacted
+/// Returns true if `text` matches `pattern`, in which each placeholder for an unknown or redacted
 /// value matches any text.
 pub(super) fn matches_pattern(shown: &str, text: &str) -> bool {
     let TextPattern { first, rest } = TextPattern::parse(shown);
@@ -93,7 +93,7 @@ pub(super) fn produces_planned_text(planned: &str, current: &str) -> bool {
     all_hunks_match && changes.is_empty()
 }
 
-/// Returns true if `lines` match a consecutive run of the lines `shown`, whose placeholders match
+/// Returns true if `lines` match a consecutive run of `patterns`: lines whose placeholders match
 /// any text.
 fn matches_consecutive_lines(shown: &[&str], lines: &[&str]) -> bool {
     let (Some(first), Some(last)) = (lines.first(), lines.last()) else { return true };

@@ -66,7 +66,7 @@ struct File<'a> {
     annotations: &'a Annotations,
 }
 
-/// The fields of a plan file that cannot be added to the published struct [`Saved`].
+/// The fields of a plan file that cannot be added to the published struct [`SavedPlan`].
 #[derive(Debug, Clone, Default, Serialize, Deserialize)]
 pub struct Extras {
     /// The actions that tasks perform without reporting a change. `None` in plans from releases
@@ -364,7 +364,7 @@ impl Saved {
     /// Like `write`, but marks the plan as applied in full on all its hosts.
     ///
     /// # Errors
-    /// As for [`Saved::write`].
+    /// As for [`SavedPlan::write`].
     pub fn write_done(&self, path: &Path) -> Result<()> {
         self.write_with(path, &Extras { whole: true, ..Extras::default() })
     }
@@ -457,7 +457,7 @@ impl Saved {
             let display_path = path.display();
             match std::fs::read(path) {
                 Ok(bytes) if host::formats::digest::content(&bytes) == *digest => {}
-                Ok(_) => messages.push(format!("`{display_path}` has changed since")),
+                Ok(_) => messages.push(format!("`{display_path}` has changed since the plan was saved")),
                 Err(e) => messages.push(format!("`{display_path}` cannot be read any more: {e}")),
             }
         }

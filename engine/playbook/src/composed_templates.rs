@@ -9,7 +9,7 @@ pub const EMPTY_IS_NULL: &str =
 pub const EMPTY_IS_NULL_HINT: &str = "to get an empty string, add `{{ '' }}` to the template";
 /// Explains why a rendered string is not converted to a list or dictionary.
 pub const STRING_STAYS: &str = "since ansible-core 2.19, a string that looks like a list or dictionary is not converted to one";
-/// The hint for [`STRING_STAYS`].
+/// The hint for [`STRING_NOT_CONVERTED`].
 pub const STRING_STAYS_HINT: &str =
     "build the value in one expression, or convert the string with `| from_yaml`";
 /// Explains why a registered result has no `diff`.

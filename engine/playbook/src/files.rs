@@ -104,7 +104,7 @@ impl Files {
         }
     }
 
-    /// Returns true if `text` occurs in any file read so far.
+    /// Returns true if a string value in any file read so far equals `text`.
     pub(super) fn any_file_contains(&self, text: &str) -> bool {
         self.state().documents.values().any(|(_, document)| {
             document.as_ref().is_ok_and(|node| node.iter().any(|node| node.holds(text)))

@@ -52,7 +52,7 @@ pub fn in_group(module: &str, group: &str, search_from: &std::path::Path) -> boo
     in_group_among(module, group, search_from, &library::searched_collections(None))
 }
 
-/// Like [`in_group`], but looks up unqualified names in `collections`.
+/// Like [`in_action_group`], but looks up unqualified names in `collections`.
 pub fn in_group_among(
     module: &str,
     group: &str,

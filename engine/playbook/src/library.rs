@@ -320,8 +320,8 @@ pub fn action(name: &str) -> Option<Plugin> {
     action_among(name, &global_collections())
 }
 
-/// Finds the Python action plugin for a task's module name as `action` does, also searching
-/// `collections` for a short name.
+/// Finds the Python action plugin for a task's module name as `find_action_plugin` does, also
+/// searching `collections` for a short name.
 pub fn action_among(name: &str, collections: &[String]) -> Option<Plugin> {
     if originals::marked_name(name).is_some() {
         return None;

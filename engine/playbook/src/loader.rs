@@ -142,8 +142,8 @@ impl Loader {
         role::find(&self.files, &self.roles_path, name, playbook_dir, calling_role_parent)
     }
 
-    /// Finds and reads a role as [`Loader::role`] does, first searching `collections` for a short
-    /// name.
+    /// Finds and reads a role as [`Loader::load_role`] does, first searching `collections` for a
+    /// short name.
     ///
     /// # Errors
     /// If the role is not found, or if its files have errors.
@@ -158,7 +158,7 @@ impl Loader {
         self.role(qualified.as_deref().unwrap_or(name), playbook_dir, calling_role_parent)
     }
 
-    /// Returns true if `text` occurs verbatim in any file read so far.
+    /// Returns true if a string value in any file read so far equals `text`.
     pub fn has_read(&self, text: &str) -> bool {
         self.files.any_file_contains(text)
     }

@@ -115,7 +115,9 @@ struct PendingRequests {
 }
 
 impl Agent {
-    /// Waits until a started agent is ready.
+    /// Waits for a started agent's handshake, then spawns the tasks that write to it and read from
+    /// it. In the handshake, `tree` identifies the agent's file system, and `claimed` is the result
+    /// of its lock request.
     pub(crate) async fn wait_until_ready(
         host: &str,
         started: Started,
@@ -385,7 +387,8 @@ impl Agent {
         }
     }
 
-    /// Reads the ledger of the agent's user.
+    /// Reads the ledger of the agent's user. In the reply, `roots` is true if root also has a
+    /// ledger that this user cannot read.
     pub(crate) async fn ledger(&self, host: &str) -> Result<HostLedger> {
         match self.query_agent(&ToAgent::ReadLedger).await? {
             FromAgent::Ledger { damaged: Some(why), .. } => Err(unreadable_ledger(host, &why)),

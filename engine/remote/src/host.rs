@@ -87,6 +87,7 @@ impl Host {
             }
             (agent, _) => agent?,
         };
+        // `owes` lists the handlers that become pending if the request changes something.
         shared.pending_handlers.record(&agent, &request.owes, false);
         let answer = if request.live {
             agent.ask(request).await?

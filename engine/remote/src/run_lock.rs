@@ -71,8 +71,9 @@ pub fn user_at_machine() -> String {
 }
 
 impl LockingRun {
-    /// Acquires the lock on a host through an agent, waiting for another run up to the timeout, and
-    /// starts the heartbeat. Returns the handlers that earlier runs left pending.
+    /// Acquires the lock on a host through an agent, and starts the heartbeat. Waits for another
+    /// run for up to the lock timeout (`patience`), and reports that through the warning callback
+    /// (`tell`). Returns the handlers that earlier runs left pending.
     pub(super) async fn acquire_lock(
         &self,
         host: &str,

@@ -304,7 +304,8 @@ impl AnsibleOutput {
         }
     }
 
-    /// Returns true if a result should be shown.
+    /// Returns true if a result should be shown, according to `display_skipped_hosts` and
+    /// `display_ok_hosts`.
     fn should_show(&self, result: &TaskResult) -> bool {
         match result.status {
             Status::Skipped => self.style.skipped,
@@ -366,7 +367,8 @@ impl AnsibleOutput {
         self.print_status(failed, &text);
     }
 
-    /// Prints `text` to stdout, or to stderr if it is a failure and `display_failed_stderr` is on.
+    /// Prints `text` to stdout, or to stderr if it is a failure and `display_failed_stderr`
+    /// (`failures_apart`) is on.
     fn print_status(&self, failed: bool, text: &str) {
         match failed && self.style.failures_apart {
             true => self.console.print_error("ERROR", text),
@@ -577,6 +579,7 @@ impl AnsibleOutput {
                     .map_or_else(String::new, |place| {
                         format!(".\nOrigin: {}\n", line(&place.to_string()))
                     });
+                // Prefer Ansible's wording (`said`), if the diagnostic has one.
                 let text = problem
                     .as_ref()
                     .and_then(|p| p.said.as_ref())

@@ -1,4 +1,4 @@
-//! Placeholders for the encrypted files that a confined process cannot decrypt.
+//! Placeholders for the encrypted files that the sandboxed `engine diff` cannot decrypt.
 
 use super::{Vault, is_encrypted, sops};
 use crate::confinement::{self, Identity};

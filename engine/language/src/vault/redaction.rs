@@ -97,7 +97,8 @@ impl Redaction {
             .fold(text.to_owned(), |text, secret| text.replace(secret.as_str(), REDACTED))
     }
 
-    /// Redacts secrets in all messages of a diagnostic.
+    /// Redacts secrets in all messages of a diagnostic, including its Ansible-compatible message
+    /// (`said`).
     pub fn diagnostic(&self, error: Diagnostic) -> Diagnostic {
         if self.is_empty() {
             return error;

@@ -57,14 +57,14 @@ pub fn to_yaml(value: &Value) -> String {
     Layout::default().text(value)
 }
 
-/// Serialises a value as YAML with four-space indentation and no line folding. If `lines` is true,
-/// multi-line strings become literal blocks.
+/// Serialises a value as YAML with four-space indentation and no line folding. If
+/// `literal_multiline` is true, multi-line strings become literal blocks.
 pub fn to_indented_yaml(value: &Value, lines: bool) -> String {
     to_folded_yaml(value, 4, usize::MAX, lines)
 }
 
 /// Serialises a value as YAML with `indent` spaces per level, folding lines at spaces after column
-/// `width`. If `lines` is true, multi-line strings become literal blocks.
+/// `width`. If `literal_multiline` is true, multi-line strings become literal blocks.
 pub fn to_folded_yaml(value: &Value, indent: usize, width: usize, lines: bool) -> String {
     let (indent, width) = (indent.try_into().unwrap_or(2), width.try_into().unwrap_or(-1));
     Layout { indent, width, readable_lines: lines, ..Layout::default() }.text(value)

@@ -28,7 +28,8 @@ pub struct Guard {
     /// The positions of each task, keyed by path, or by source location if the plan has no paths.
     tasks: HashMap<Arc<str>, Vec<Position>>,
     by_path: bool,
-    /// Unreported actions by host and task path. `None` if the plan does not list them.
+    /// Actions that run without reporting a change, by host and task path. `None` if the plan does
+    /// not list them.
     unreported: Option<HashMap<(String, String), Vec<UnreportedAction>>>,
     checks_before_change: bool,
     confirm: Option<Confirm>,

@@ -108,7 +108,7 @@ impl TaskReview {
     }
 
     /// Returns true if the plan lists an external module with the arguments that `call` has in its
-    /// field `ARGUMENTS_FIELD`.
+    /// field `ARGUMENTS_FIELD`. Arguments are compared by their fingerprint (`seal`).
     pub fn lists_external_module(&self, call: &PlannedChange) -> bool {
         let arguments = |change: &PlannedChange| {
             change.fields.iter().find(|field| field.name == ARGUMENTS_FIELD)?.seal.clone()

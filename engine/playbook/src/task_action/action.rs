@@ -157,7 +157,7 @@ impl Reader<'_> {
     }
 
     /// Parses a string of the form `module k=v …`, the value of `action` or `local_action`
-    /// (`word`), into a module call.
+    /// (`keyword`), into a module call.
     fn parse_module_and_arguments(
         &mut self,
         word: &str,
@@ -242,7 +242,8 @@ impl Reader<'_> {
     }
 
     /// Parses a string into the arguments of a module call: `key=value` words, templates for whole
-    /// argument dictionaries, and free-form text.
+    /// argument dictionaries, and free-form text. Sets `action.stray` if there is free-form text
+    /// that the module does not accept.
     fn parse_string_arguments(&mut self, action: &mut Action, value: &Node, text: &str) {
         let (leading_space, words) = match key_value::split(text) {
             Ok(split) => split,

@@ -63,7 +63,7 @@ pub fn known_module(name: &str) -> bool {
     controller_action(name).is_some() || registry::find(name).is_some()
 }
 
-/// Returns every name that [`known_module`] accepts, for messages.
+/// Returns every name that [`is_builtin_module`] accepts, for messages.
 pub(crate) fn known_names() -> impl Iterator<Item = &'static str> {
     let modules = registry::MODULES
         .iter()

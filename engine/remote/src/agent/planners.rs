@@ -16,8 +16,8 @@ type ByFileSystem = HashMap<String, Arc<Agent>>;
 pub(crate) struct Planners(Mutex<ByFileSystem>);
 
 impl Planners {
-    /// Makes `agent` the one that plans for its machine, moving the overlay to it from the previous
-    /// one. No other can take over while the returned lock guard is held.
+    /// Moves the plan's overlay for a machine to `agent`, from the agent that held it. No other
+    /// agent can take it while the returned lock guard is held.
     pub(crate) async fn make_planner(
         &self,
         agent: &Arc<Agent>,
@@ -28,7 +28,8 @@ impl Planners {
         {
             match previous.alive() {
                 true => agent.put_overlay(previous.take_overlay().await?).await?,
-                // The previous agent's overlay was lost when it exited.
+                // The previous agent's overlay was lost when it exited, so `LeaveOpen` marks
+                // anything that is missing as unknown.
                 false => {
                     agent
                         .send(&ToAgent::LeaveOpen {

@@ -90,7 +90,9 @@ impl Reader {
                     run.partial_changes.extend(changes);
                 }
             }
+            // The agent announces that it is about to exit.
             FromAgent::BreaksOff => lock(&self.pending).end = Some(agent_exited_error()),
+            // Replies to queries, which arrive in the order in which they were sent.
             answer @ (FromAgent::Overlay(_)
             | FromAgent::Closed(_)
             | FromAgent::Broken(_)

@@ -42,8 +42,8 @@ pub(crate) struct Started {
     pub(crate) full: Option<Arc<Executable>>,
 }
 
-/// Starts the agent over a transport, as the login user or another. `claim` is the lock for a run
-/// that changes hosts.
+/// Starts the agent over a transport, as the login user or another. `claim` identifies the run for
+/// which the agent locks the host, if the run changes hosts.
 pub(crate) async fn start(
     host: &str,
     transport: &Transport,
@@ -189,7 +189,7 @@ async fn connect_to_socket(host: &str, path: &Path) -> Result<Started> {
     let stream = UnixStream::connect(path).await.map_err(|e| {
         let error = Diagnostic::new(
             Kind::Unreachable,
-            format!("no agent answers for {host} at {}", path.display()),
+            format!("cannot connect to the agent for {host} at {}", path.display()),
         );
         Box::new(
             error

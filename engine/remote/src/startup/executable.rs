@@ -43,7 +43,7 @@ pub(crate) struct Executable {
     /// fetches the full agent when a task needs it.
     pub(crate) core: Option<Box<Executable>>,
     identity: OnceCell<Identity>,
-    /// The compressed bytes, indexed by position in `Form::ALL`.
+    /// The compressed bytes, indexed by position in `UploadFormat::ALL`.
     compressed: [OnceCell<Vec<u8>>; Form::ALL.len()],
 }
 

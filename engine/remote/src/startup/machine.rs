@@ -63,8 +63,8 @@ impl Machine {
         MACHINES.iter().find(|machine| OS == "linux" && machine.name == name).unwrap_or(&OTHER)
     }
 
-    /// Returns the machine that the output of `uname -sm` names, or `None` if no agent is published
-    /// for it.
+    /// Returns the platform that the output of `uname -sm` names, or `None` if no agent is
+    /// published for it.
     pub(crate) fn of(uname: &str) -> Option<&'static Machine> {
         MACHINES.iter().find(|machine| machine.names().any(|name| name == uname))
     }

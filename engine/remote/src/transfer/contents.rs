@@ -39,7 +39,7 @@ impl Contents {
         self.lock().entry(hash.clone()).or_insert_with(|| Storage::Memory(Arc::new(bytes)));
         hash
     }
-    /// Like `keep`, for a shared string. The hashes of recent strings are cached, since many hosts
+    /// Like `store`, for a shared string. The hashes of recent strings are cached, since many hosts
     /// receive the same one.
     pub fn keep_text(&self, text: &Arc<str>) -> String {
         let texts = || self.texts.lock().unwrap_or_else(PoisonError::into_inner);

@@ -13,7 +13,7 @@ pub struct JsonOutput {
     plays: Mutex<Vec<Json>>,
 }
 
-/// Returns the current UTC time with fractional seconds.
+/// Returns the current UTC time in RFC 3339, to the second.
 fn now() -> String {
     plan::saved::now()
 }

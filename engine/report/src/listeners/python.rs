@@ -57,7 +57,8 @@ impl PythonCallbacks {
     }
 }
 
-/// Prints a plugin's output to stdout or stderr.
+/// Prints a plugin's output: `Text` to stdout and `Complaint` to stderr. `Usual` asks for the
+/// default output, which the caller prints.
 fn print_plugin_output(output: CallbackOutput<'_>) {
     match output {
         CallbackOutput::Text(text) => print_painted(text, true),

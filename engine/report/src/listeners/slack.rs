@@ -109,7 +109,7 @@ fn format_rows(data: &Map<String, Json>, hosts: &[(Outcome, &String)]) -> String
     out
 }
 
-/// Returns whether any host failed or was unreachable.
+/// Returns whether any host failed or was unreachable (`dark`, in Ansible's statistics).
 pub(super) fn has_failed(data: &Map<String, Json>) -> bool {
     ["failures", "dark"].iter().any(|name| {
         data.get(*name).and_then(Json::as_object).is_some_and(|hosts| !hosts.is_empty())

@@ -147,8 +147,8 @@ impl Progress {
         self.refreshed = Instant::now();
     }
 
-    /// Returns the progress before any host has finished a task, in the shape of `Tally::progress`.
-    /// Returns `None` if no host is active.
+    /// Returns the progress before any host has finished a task, in the shape of
+    /// `ResultGrouper::progress`. Returns `None` if no host is active.
     fn initial_progress(&self) -> Option<(&str, usize, usize, Vec<&str>)> {
         let active = self.active.values().next()?;
         Some((&active.task, 0, self.hosts, Vec::new()))

@@ -58,8 +58,7 @@ pub(super) struct Tally {
 }
 
 impl Tally {
-    /// Resets the tally for a play on these hosts, and returns the lines still pending from the
-    /// previous play.
+    /// Starts a play on these hosts, and returns the lines still pending from the previous play.
     pub(super) fn begin(&mut self, hosts: &[String]) -> Vec<String> {
         let pending_lines = self.end();
         *self = Tally {

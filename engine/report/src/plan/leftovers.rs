@@ -32,10 +32,10 @@ pub fn undeclared_message(undeclared: &[UndeclaredResources]) -> Option<String> 
     match count {
         0 => None,
         1 => Some(format!(
-            "1 resource is no longer declared but is kept: {name_list}. `engine plan --prune` shows what would remove it."
+            "1 resource is no longer declared but is kept: {name_list}. `engine plan --prune` previews its removal."
         )),
         _ => Some(format!(
-            "{count} resources{hosts} are no longer declared but are kept: {name_list}. `engine plan --prune` shows what would remove them."
+            "{count} resources{hosts} are no longer declared but are kept: {name_list}. `engine plan --prune` previews their removal."
         )),
     }
 }

@@ -392,7 +392,8 @@ pub(crate) enum Entry<'a> {
 }
 
 /// Arranges a task's changes on a host for display, with packages merged into one entry per action.
-/// Unless `show_all` is set, dependencies and very long lists of new resources are only counted.
+/// Unless `show_all` is set, dependencies (`needed`) and very long lists of new resources are only
+/// counted.
 pub(crate) fn display_entries(changes: &[PlannedChange], show_all: bool) -> Vec<Entry<'_>> {
     let mut entries: Vec<Entry<'_>> = Vec::new();
     // Always show removals, updates and text content. A digest does not count as text.

@@ -73,7 +73,7 @@ fn end_output(_: bool, value: JinjaValue) -> JinjaValue {
     }
 }
 
-/// Ends an assigned value or macro argument: returns it, or a `Gap` placeholder if it depends on an
+/// Ends an assigned value or macro argument: returns it, or a `Placeholder` if it depends on an
 /// unknown value or a secret.
 fn end_assignment(_: bool, value: JinjaValue) -> JinjaValue {
     match end_tracking() {
@@ -147,8 +147,8 @@ pub(crate) fn file_with_gaps(
     )
 }
 
-/// Renders a playbook string partially, as `file_with_gaps` does. Also returns `None` if the string
-/// is not a template or comes from an encrypted file.
+/// Renders a playbook string partially, as `render_file_partially` does. Also returns `None` if the
+/// string is not a template or comes from an encrypted file.
 pub(crate) fn text_with_gaps(node: &Node, frame: &Arc<Frame>) -> Option<String> {
     let text =
         node.as_str().filter(|text| is_template(text) && !node.place().source.is_secret())?;

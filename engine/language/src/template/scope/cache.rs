@@ -257,8 +257,8 @@ impl<T: RenderResult> Results<T> {
 }
 
 impl Dependencies {
-    /// Returns true if the variables have the same bindings in another scope. `seen` caches earlier
-    /// lookups in that scope.
+    /// Returns true if the variables have the same bindings and version counters (`Scope::age`) in
+    /// another scope. `seen` caches earlier lookups in that scope.
     fn match_scope<'a>(
         &'a self,
         scope: &Arc<dyn Scope>,
@@ -271,7 +271,8 @@ impl Dependencies {
                     seen.len() - 1
                 });
             match (recorded, &seen[index].1) {
-                // A variable that is undefined now might be defined during apply.
+                // A variable that is undefined now might be defined during apply, in which case
+                // `Scope::open` returns the reason.
                 (None, None) => scope.open(name).is_none(),
                 (Some(recorded), Some(current)) => is_same_binding(recorded, current),
                 _ => false,

@@ -309,7 +309,8 @@ impl Rewriter<'_> {
         }
     }
 
-    /// Returns true if the tag around an expression ends with this word and `context`.
+    /// Returns true if the tag around the file name `name` has `modifier` (`with` or `without`)
+    /// followed by `context`.
     fn has_context(&self, name: &Expr<'_>, word: &str) -> bool {
         let after = self.tokens.iter().skip_while(|(_, start, _)| *start < end(name));
         let rest: Vec<_> = after

@@ -48,7 +48,7 @@ pub(crate) fn strip_no_context_prefix(name: &str) -> Option<&str> {
     name.strip_prefix(NO_CONTEXT_PREFIX)
 }
 
-/// Returns true if the name is marked for partial rendering by `with_gaps`.
+/// Returns true if the name is marked for partial rendering by `for_partial_render`.
 pub(crate) fn has_gaps(name: &str) -> bool {
     strip_no_context_prefix(name).unwrap_or(name).starts_with(PARTIAL_RENDER_PREFIX)
 }

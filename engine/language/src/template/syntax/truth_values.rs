@@ -110,7 +110,7 @@ const NUMBER_FILTERS: &[&str] = &["length", "count", "int", "float", "round", "a
 const DICT_FILTERS: &[&str] = &["combine", "items2dict"];
 
 /// Finds the first part that makes a condition non-boolean, and suggests a rewrite; `None` if there
-/// is none. `variable` returns a variable's type, if its definition is known.
+/// is none. `variable_type` returns a variable's type, if its definition is known.
 pub(crate) fn find_non_boolean(
     condition: &str,
     variable: &dyn Fn(&str) -> Option<Kind>,

@@ -316,7 +316,8 @@ fn write_map(value: &JinjaValue, keep_tuples: bool, out: &mut String) -> Result<
     Ok(())
 }
 
-/// Returns the items of a list.
+/// Returns what iterating over a value yields in Python: a list's items, a dictionary's keys or a
+/// string's characters.
 pub(crate) fn list_of(value: &Value) -> Result<Vec<Value>, Error> {
     match value {
         Value::List(l) => Ok(l.to_vec()),

@@ -47,8 +47,8 @@ pub(crate) struct FailedLookup {
 }
 
 impl FailedLookup {
-    /// Returns the error if this is a miss of the variable `name`, which exists but whose own
-    /// template is undefined.
+    /// Returns the error if this is a failed lookup of the variable `name`, which exists but whose
+    /// own template is undefined.
     pub(crate) fn cause_for(self, name: &str) -> Option<Diagnostic> {
         self.cause.filter(|_| self.key == name)
     }

@@ -121,7 +121,7 @@ impl Frame {
         RUNNING_FRAMES.with_borrow(|r| r.last().cloned())
     }
 
-    /// Runs `f` with this frame as the one that `running` returns.
+    /// Runs `f` with this frame as the one that `current` returns.
     pub(crate) fn run<T>(self: &Arc<Self>, f: impl FnOnce() -> T) -> T {
         RUNNING_FRAMES.with_borrow_mut(|r| r.push(self.clone()));
         let result = f();
@@ -182,7 +182,8 @@ impl Frame {
         Frame::new(Arc::new(OverlayScope { base: self.scope.clone(), names }), self.engine.clone())
     }
 
-    /// Returns a variable's template value, or `None` if it is undefined.
+    /// Returns a variable's template value, or `None` if it is undefined. A variable that might be
+    /// defined during apply (see `Scope::open`) is unknown instead.
     pub(crate) fn lookup(self: &Arc<Self>, name: &str) -> Option<JinjaValue> {
         let slot = match self.cached(name) {
             Some(slot) => slot,

@@ -1,4 +1,5 @@
-//! In a confined process, gives each unknown result of a template an [`Identity`].
+//! For `engine diff`, gives each unknown result of a template an [`Identity`]: a digest of its
+//! inputs.
 //!
 //! Rendering stops at the first unknown value, so it does not show what else the result depends on.
 //! The template's text is therefore searched for the variables and files that it may read. A

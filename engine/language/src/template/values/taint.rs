@@ -98,8 +98,8 @@ pub(crate) fn unknown(description: &str) -> Error {
     Error::new(ErrorKind::InvalidOperation, "known only after apply")
 }
 
-/// Marks the running computation as unknown, and returns a placeholder: an error value, a `Gap` in
-/// partial rendering, or an `UnknownValue` inside `is defined`.
+/// Marks the running computation as unknown, and returns a stand-in: an error value, a
+/// `Placeholder` in partial rendering, or an `UnknownValue` inside `is defined`.
 pub(crate) fn unknown_value(description: &str) -> JinjaValue {
     let error = unknown(description);
     match DEFINED_TESTS.get() {

@@ -156,7 +156,7 @@ impl Object for UnknownValue {
     }
 }
 
-/// Returns the first `Gap` placeholder among a call's value and arguments, if there is one.
+/// Returns the first `Placeholder` among a call's value and arguments, if there is one.
 pub(crate) fn first_gap(call: &Call) -> Option<JinjaValue> {
     let all = std::iter::once(&call.value)
         .chain(&call.positional)

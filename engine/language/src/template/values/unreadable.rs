@@ -1,4 +1,4 @@
-//! Variables from sources that a confined process cannot read, such as an encrypted file.
+//! Variables from sources that the sandboxed `engine diff` cannot read, such as an encrypted file.
 //!
 //! Their names are unknown, so any undefined variable could be among them. Assuming that would make
 //! every `default` and `is defined` unknown. A variable is therefore attributed to such a source

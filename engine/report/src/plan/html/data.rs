@@ -44,7 +44,8 @@ struct Play<'a> {
     tasks: Vec<usize>,
 }
 
-/// A task: name, role, module and location.
+/// A task. The keys are short to keep the page small: `n` name, `o` role, `m` module, `p` location,
+/// `h` true for a handler.
 #[derive(Serialize)]
 struct Task<'a> {
     #[serde(serialize_with = "serialize_escaped")]
@@ -71,8 +72,9 @@ struct Group {
     rows: Vec<usize>,
 }
 
-/// A row: task, action, kind, name, reason, the task that makes it unknown, whether it is a
-/// dependency, delegate, and fields.
+/// A row. The keys are short to keep the page small: `t` task index, `a` action, `k` kind, `n`
+/// name, `r` reason, `b` the task that makes it unknown, `x` true for a dependency, `w` delegate,
+/// `f` fields.
 #[derive(Serialize)]
 struct Line<'a> {
     t: usize,
@@ -96,7 +98,8 @@ struct Line<'a> {
     f: Vec<Attribute<'a>>,
 }
 
-/// An attribute: its name, and either its old and new values or the index of its diff.
+/// An attribute: `n` name, and either its values `b` before and `a` after, or `d` the index of its
+/// diff.
 #[derive(Serialize)]
 struct Attribute<'a> {
     #[serde(serialize_with = "serialize_escaped")]
@@ -222,7 +225,8 @@ fn build_data<'a>(
 }
 
 /// Converts the planned result of task `number` on one host into rows of the page: one per change,
-/// and one for a failure or for an unknown result without changes. Adds diffs to `texts`.
+/// and one for a failure or for an unknown result without changes. Adds diffs to `texts`. [`Line`]
+/// explains the one-letter fields.
 fn build_rows<'a>(
     number: usize,
     task: &'a PlannedTask,

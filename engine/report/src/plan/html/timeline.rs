@@ -22,6 +22,7 @@ struct Span(String, f64, f64, &'static str);
 /// Task timings by host.
 #[derive(Debug, Clone, Serialize)]
 pub struct Timed {
+    /// The total elapsed time in seconds.
     whole: f64,
     lanes: Vec<Lane>,
 }

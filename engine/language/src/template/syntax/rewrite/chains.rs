@@ -37,7 +37,7 @@ fn must_stay_unwrapped(link: &Expr<'_>, name: &Expr<'_>) -> bool {
 }
 
 impl Rewriter<'_> {
-    /// Applies `chain` to the parts of an expression whose values are only passed on: items of
+    /// Applies `wrap_chain` to the parts of an expression whose values are only passed on: items of
     /// containers, and arguments.
     pub(super) fn chain_parts(&mut self, e: &Expr<'_>) {
         let args = match e {

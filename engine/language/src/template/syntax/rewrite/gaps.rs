@@ -229,8 +229,8 @@ impl<'s> Rewriter<'s> {
         }
     }
 
-    /// Wraps a use of a local variable or macro in `CHECK_GAPS`, since it may hold a placeholder.
-    /// Does nothing outside partial rendering.
+    /// Wraps a use of a local variable or macro in `CHECK_PLACEHOLDERS`, since it may hold a
+    /// placeholder. Does nothing outside partial rendering.
     pub(super) fn rewrite_partial_expr(&mut self, e: &Expr<'_>) {
         let Some(locals) = &self.locals else { return };
         let is_in = |names: &BTreeSet<String>, e: &Expr<'_>| matches!(e, Expr::Var(v) if names.contains(v.id));
