@@ -345,8 +345,7 @@ impl Api {
         Ok(json["task"].as_str().map(|task| joined(&url, task)))
     }
 
-    /// Polls the import task at the URL `task` until the server has imported the published
-    /// collection.
+    /// Polls the import task at `task_url` until the server has imported the published collection.
     ///
     /// # Errors
     /// Fails if the import fails or is cancelled, or if `timeout` expires.

@@ -2,7 +2,7 @@
 //!
 //! An archive's author controls its names, links and sizes, so none of them are trusted. Paths
 //! cannot escape the target directory, links are created last and must point inside it, devices are
-//! rejected, and unpacking stops at [`UNPACKED`] bytes.
+//! rejected, and unpacking stops at [`MAX_UNPACKED_BYTES`] bytes.
 
 use data_encoding::HEXLOWER;
 use host::files::content::large_content::LargeContent;
@@ -52,6 +52,7 @@ pub struct Tree {
 
 /// One member of an archive.
 enum Member<'a> {
+    /// A file's content, and whether it is executable.
     File(&'a mut dyn Read, bool),
     Link(String),
     /// A hard link to an earlier member.
@@ -445,7 +446,7 @@ pub fn files_below(
     Ok(files)
 }
 
-/// Builds a reproducible `.tar.gz` from the in-memory files `texts` and the on-disk files `files`,
+/// Builds a reproducible `.tar.gz` from the on-disk `files` and the in-memory `generated_files`,
 /// both keyed by their names in the archive.
 ///
 /// # Errors

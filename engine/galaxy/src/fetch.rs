@@ -75,7 +75,7 @@ pub fn file(path: &Path) -> Result<LargeContent> {
     LargeContent::read(file).map_err(|error| read_error(&error))
 }
 
-/// Packs a role directory.
+/// Packs the directory of a role, or of a collection that is already built, into an archive.
 ///
 /// # Errors
 /// Fails if a file cannot be read.

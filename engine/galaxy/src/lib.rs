@@ -1,7 +1,7 @@
 //! Installs roles and collections from Galaxy, repositories and archives.
 //!
 //! `requirements` parses what is wanted, `resolve` turns that into packages whose versions `solve`
-//! picks, `package` and `fetch` download them, and `place` installs them into their directories.
+//! picks, `package` and `fetch` download them, and `install` unpacks them into their directories.
 //! `lock` records the result so that it can be reproduced.
 //!
 //! This is an internal crate with no stable interface. Other programs should use `engine`.
@@ -73,7 +73,7 @@ pub struct Installer<'a> {
     pub warnings: Mutex<Vec<Diagnostic>>,
 }
 
-/// An installed package.
+/// The result of installing one package.
 #[derive(Debug)]
 pub struct Done {
     /// The package.
@@ -311,11 +311,11 @@ impl Installer<'_> {
     }
 }
 
-/// Returns the dependencies of a collection that are named by their location.
+/// Returns the dependencies of a collection that are specified by URL or path instead of by name.
 ///
 /// # Errors
-/// Fails if a collection from elsewhere depends on a local file or directory, because its author must
-/// not be able to make the installer read those.
+/// Fails if a downloaded collection depends on a local file or directory, because its author must
+/// not be able to make the installer read local files.
 fn dependencies_by_location(collection: &Locked) -> Result<Vec<Requirement>> {
     let is_local = matches!(collection.how.as_str(), "file" | "dir" | "subdirs");
     let mut dependencies = Vec::new();

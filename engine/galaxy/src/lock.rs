@@ -34,7 +34,7 @@ impl Default for Lock {
     }
 }
 
-/// The Python packages in a lock file. Versions of `engine` that do not know them ignore them.
+/// The Python packages in a lock file. Older versions of `engine` ignore this section.
 #[derive(Serialize, Deserialize)]
 struct PythonSection {
     #[serde(default)]

@@ -101,7 +101,7 @@ pub fn is_installed(wheels: &[Wheel], target: &Path) -> bool {
         .is_ok_and(|text| text == record(wheels))
 }
 
-/// Returns the content of the `RECORD` file: one line per wheel, with its digest and file name.
+/// Returns the content of `WHEEL_LIST_FILE`: one line per wheel, with its digest and file name.
 fn record(wheels: &[Wheel]) -> String {
     wheels.iter().map(|wheel| format!("{} {}\n", wheel.archive, wheel.file)).collect()
 }

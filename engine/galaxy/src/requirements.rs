@@ -275,9 +275,9 @@ pub fn of_word(kind: Kind, argument: &str) -> Result<Requirement> {
     Ok(requirement)
 }
 
-/// Parses a collection's dependency that is named by its location, such as `git+https://…`, and
-/// not by its name on Galaxy. For a repository, `version` is a branch, tag or commit. Returns `None`
-/// for a name.
+/// Parses a dependency of the collection `parent` that is specified by URL or path, such as
+/// `git+https://…`. For a repository, `version` is a branch, tag or commit. Returns `None` if
+/// `location` is a Galaxy name.
 ///
 /// # Errors
 /// Fails if the location is invalid.

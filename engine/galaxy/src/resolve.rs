@@ -124,8 +124,8 @@ impl Installer<'_> {
         Ok(packages)
     }
 
-    /// Fetches the collections that are named by their location, and those that they depend on by
-    /// location, breadth first. If several locations have a collection, uses the first.
+    /// Fetches the collections that are specified by URL or path, and any dependencies specified
+    /// that way, breadth first. If several locations have the same collection, uses the first.
     fn collections_by_location(&self, mut current_level: Vec<Requirement>) -> Result<Vec<Package>> {
         let first_api = self.first_server()?;
         let mut packages: Vec<Package> = Vec::new();

@@ -251,7 +251,7 @@ impl Server {
         }
     }
 
-    /// Like [`Server::json`], for callers that can recover from a response that is not JSON.
+    /// Like [`Server::fetch_json`], for callers that can recover from a response that is not JSON.
     pub(super) fn get_json(&self, url: &str) -> Result<JsonResponse> {
         let response = self.ask(Request { limit: MAX_RESPONSE_BYTES, ..self.request(url)? })?;
         match response.status {
@@ -384,7 +384,7 @@ impl Server {
             .map_err(|why| Box::new(self.server_error(&request.url, &why)))
     }
 
-    /// Like [`Server::ask`], but an error is only the reason, so that the caller can word the
+    /// Like [`Server::send`], but an error is only the reason, so that the caller can word the
     /// message.
     pub(super) fn send_with_retries(&self, request: &Request) -> Result<Response, String> {
         for attempt in 0.. {

@@ -120,7 +120,7 @@ impl<'a> Solver<'a> {
     }
 
     /// Prefetches, in parallel, the metadata of the best versions and of their dependencies, so
-    /// that the search itself rarely waits.
+    /// that the search itself rarely waits. Dependencies are skipped if `alone` is set.
     fn prefetch(&self, constraints: &[Constraint], fixed: &BTreeMap<String, Choice>) {
         let mut seen: BTreeSet<String> = fixed.keys().cloned().collect();
         let mut current_level: Vec<Constraint> = constraints.to_vec();

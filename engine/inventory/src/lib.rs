@@ -350,7 +350,7 @@ impl Inventory {
 
     /// Returns a host's variable layers in Ansible's order of precedence, lowest first: inline
     /// `all`, inline groups (by depth, priority and name), `all` files, group files, inline host,
-    /// host files. The `group_vars` and `host_vars` of `playbook_dir`, if given, follow those next
+    /// host files. The `group_vars` and `host_vars` in `playbook_vars`, if given, follow those next
     /// to the inventory at each level.
     pub fn variables(&self, host: &str, playbook_dir: Option<&PlaybookVars>) -> Vec<Arc<Vars>> {
         let mut layers = Vec::new();

@@ -23,7 +23,7 @@ pub fn nodes(base: &Node, overlay: &Node) -> Node {
     Node::new(overlay.place().clone(), Data::Map(pairs))
 }
 
-/// Like [`nodes`], for values.
+/// Like [`merge_nodes`], for values.
 pub(crate) fn values(base: &Value, overlay: &Value) -> Value {
     let (Value::Map(base_value), Value::Map(overlay_value)) = (base, overlay) else {
         return overlay.clone();
@@ -36,7 +36,7 @@ pub(crate) fn values(base: &Value, overlay: &Value) -> Value {
     map.into()
 }
 
-/// Like [`nodes`], for bindings.
+/// Like [`merge_nodes`], for bindings.
 pub fn bindings(base: &Binding, overlay: Binding) -> Binding {
     match (base, &overlay) {
         (Binding::Source(base_value), Binding::Source(overlay_value)) => {

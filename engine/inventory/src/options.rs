@@ -159,7 +159,7 @@ impl<'a> Options<'a> {
             .map_err(|_| self.invalid_option_error(name, "must be a boolean", &value))
     }
 
-    /// Returns the boolean `name` of the nested dictionary `part`, or `default` if it is
+    /// Returns the boolean `name` of the nested dictionary `parent`, or `default` if it is
     /// unset.
     pub(super) fn nested_flag(&self, part: &Node, name: &str, default: bool) -> Result<bool> {
         let Some(node) = part.get(name).filter(|node| !node.is_null()) else { return Ok(default) };
@@ -189,7 +189,7 @@ impl<'a> Options<'a> {
         self.texts_or(name, &[])
     }
 
-    /// Like `texts`, but returns `default` if the option is unset. An empty list is a value.
+    /// Like `strings`, but returns `default` if the option is unset. An empty list is a value.
     pub(super) fn texts_or(&self, name: &str, default: &[&str]) -> Result<Vec<String>> {
         Ok(match self.value(&[name])? {
             None => default.iter().map(|text| (*text).to_owned()).collect(),

@@ -17,7 +17,7 @@ pub enum LayerKind {
     BesidePlaybook,
 }
 
-/// The origin of one of the layers that [`Inventory::variables`] returns.
+/// The origin of one of the layers that [`Inventory::variable_layers`] returns.
 #[derive(Debug, Clone)]
 #[non_exhaustive]
 pub struct Layer {
@@ -48,10 +48,11 @@ pub(crate) enum Owner {
 pub(crate) type InlineDefinitions = HashMap<Owner, Vec<(String, Definition)>>;
 
 impl Inventory {
-    /// Like [`Inventory::read_deferring`], but also keeps the definitions that later ones replace.
+    /// Like [`Inventory::read_deferring_var_errors`], but also keeps the definitions that later
+    /// ones replace.
     ///
     /// # Errors
-    /// The same as [`Inventory::read_deferring`].
+    /// The same as [`Inventory::read_deferring_var_errors`].
     pub fn read_with_origins(
         sources: &[String],
         read_options: &ReadOptions,
@@ -60,7 +61,7 @@ impl Inventory {
         sources::read(sources, read_options, empty)
     }
 
-    /// Returns the origin of each layer that [`Inventory::variables`] returns, in the same order.
+    /// Returns the origin of each layer of [`Inventory::variable_layers`], in the same order.
     pub fn layers(&self, host: &str, playbook_vars: Option<&PlaybookVars>) -> Vec<Layer> {
         let mut layers = Vec::new();
         self.visit_layers(host, playbook_vars, |kind, group, _| {

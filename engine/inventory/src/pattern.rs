@@ -37,7 +37,7 @@ impl Inventory {
     ///
     /// # Errors
     /// Fails if the pattern is malformed. A pattern that matches nothing returns an empty list; see
-    /// [`Inventory::warnings_for`].
+    /// [`Inventory::unmatched_pattern_warnings`].
     pub fn select(&self, pattern: &str) -> Result<Vec<String>> {
         let mut parts = parse_parts(pattern)?;
         // As in Ansible, unions are applied first, then intersections, then exclusions, regardless

@@ -1,9 +1,9 @@
 //! Built-in inventory plugins, which fetch hosts from a service. An inventory file selects one with
 //! `plugin:`.
 //!
-//! To add a plugin, define a [`Plugin`] in a file below `plugins/` and list it in [`ALL`]. A plugin
-//! only queries its service and extracts hosts from the response. This module handles the rest for
-//! all plugins: names, groups, variables, `compose`, `groups`, `keyed_groups` and caching.
+//! To add a plugin, define a [`Plugin`] in a file below `plugins/` and list it in [`PLUGINS`]. A
+//! plugin only queries its service and extracts hosts from the response. This module handles the
+//! rest for all plugins: names, groups, variables, `compose`, `groups`, `keyed_groups` and caching.
 
 mod cache;
 mod clouds;

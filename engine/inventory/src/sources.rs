@@ -22,7 +22,9 @@ const VAGRANTFILE: &str = "Vagrantfile";
 /// The maximum directory nesting depth.
 const DEPTH_LIMIT: usize = 20;
 
-/// Reads all sources into an empty inventory, and reports all errors at once.
+/// Reads all sources into an empty inventory, and reports all errors at once. In lenient mode, an
+/// unreadable source is skipped with a warning, unless `any_unparsed_is_failed` (`needs_all`) or
+/// `unparsed_is_failed` (`needs_one`) makes it an error.
 pub(super) fn read(
     sources: &[String],
     read_options: &ReadOptions,

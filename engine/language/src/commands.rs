@@ -20,7 +20,7 @@ pub fn split_args(line: &str) -> Result<Vec<String>> {
     })
 }
 
-/// Returns the last five non-empty lines of a text.
+/// Returns the last five non-empty lines of a string.
 pub fn last_lines(text: &str) -> Vec<String> {
     let lines: Vec<&str> =
         text.lines().map(str::trim_end).filter(|line| !line.is_empty()).collect();

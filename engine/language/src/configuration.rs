@@ -63,7 +63,8 @@ impl Origin<'_> {
     }
 }
 
-/// Returns the value from the first origin that is set outside templates, unless it is empty.
+/// Returns the first of these origins' values that is set in the environment or `ansible.cfg`.
+/// Returns `None` if that value is empty.
 pub(crate) fn first(origins: &[Origin<'_>]) -> Option<String> {
     origins.iter().find_map(|origin| origin.configured()).filter(|text| !text.is_empty())
 }

@@ -15,7 +15,7 @@ use std::sync::{OnceLock, RwLock};
 /// The files and directories that a confined process may read.
 static READABLE: OnceLock<Vec<PathBuf>> = OnceLock::new();
 
-/// The names that `marker_variable` has returned.
+/// The names that `unreadable_source_variable` has returned.
 static MARKERS: RwLock<Vec<String>> = RwLock::new(Vec::new());
 
 /// Confines this process: restricts it, until it exits, to the files of an untrusted project.
@@ -53,7 +53,7 @@ fn resolve_missing(path: &Path) -> PathBuf {
 /// such as an encrypted file. Its value must be the label of the source's [`Identity`]. The usual
 /// precedence rules then decide which hosts and tasks the source applies to.
 pub fn marker_variable(source: &Path) -> String {
-    // Every marker is looked up for every task, so the sources of single hosts share one.
+    // Each of these variables is looked up for every task, so all `host_vars` files share one.
     let is_host_vars = source.components().any(|part| part.as_os_str() == "host_vars");
     let key = if is_host_vars { "host_vars".into() } else { source.to_string_lossy() };
     let name = format!("_unreadable_{}", Identity::of_input(&key, key.as_bytes()).digest());

@@ -59,7 +59,7 @@ pub(crate) fn record_read(name: &str) -> Result<()> {
     Err(Box::new(changed_variable_error(name)))
 }
 
-/// Calls [`record_read`] for each `$NAME` and `${NAME}` in a text.
+/// Calls [`record_read`] for each `$NAME` and `${NAME}` in a string.
 pub(crate) fn record_references(text: &str) -> Result<()> {
     referenced_names(text).try_for_each(record_read)
 }

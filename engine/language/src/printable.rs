@@ -3,7 +3,7 @@
 //!
 //! An escape has the form `\u{1b}`, as in Rust and JavaScript. In single-line output, `↵`
 //! represents a line break. Text that already looks like an escape is escaped too, so that
-//! [`original`] restores the input exactly.
+//! [`unescape`] restores the input exactly.
 
 pub mod markup;
 
@@ -45,7 +45,7 @@ pub fn lines(text: &str) -> Cow<'_, str> {
     Cow::Owned(out)
 }
 
-/// Escapes a string as `lines` does, and replaces each line break with `↵`.
+/// Escapes a string as `escape_multiline` does, and replaces each line break with `↵`.
 pub fn line(text: &str) -> Cow<'_, str> {
     if needs_no_escaping(text, false) {
         return Cow::Borrowed(text);
@@ -89,7 +89,7 @@ pub fn json(text: &str) -> Cow<'_, str> {
     Cow::Owned(out)
 }
 
-/// Undoes the escaping of `line` or `lines`.
+/// Undoes `escape_single_line` or `escape_multiline`.
 pub fn original(escaped: &str) -> String {
     let mut out = String::with_capacity(escaped.len());
     let mut rest = escaped;

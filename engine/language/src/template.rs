@@ -85,8 +85,8 @@ impl Templates {
         Frame::new(scope.clone(), self.environments.clone())
     }
 
-    /// Calls `render` with a new frame. If a variable is undefined that an undecryptable file may
-    /// define, calls it again with such variables unknown.
+    /// Calls `render` with a new frame. If it fails on an undefined variable that an undecryptable
+    /// file may define, calls it again with such variables treated as unknown.
     fn render<T>(
         &self,
         scope: &Arc<dyn Scope>,
@@ -138,7 +138,7 @@ impl Templates {
     /// a bare expression.
     ///
     /// # Errors
-    /// The same as [`Templates::value`]. Also fails if the result is not a boolean.
+    /// The same as [`Templates::render_value`]. Also fails if the result is not a boolean.
     pub fn condition(&self, node: &Node, scope: &Arc<dyn Scope>) -> Result<Condition> {
         let evaluate_condition = || self.render(scope, |frame| condition::condition(node, frame));
         if node.as_str().is_some() {
@@ -176,7 +176,7 @@ impl Templates {
             .filter(|_| !scope::configured::allows_broken_conditions())
     }
 
-    /// Returns the variables that a template reads. If `condition` is true, the text is a bare
+    /// Returns the variables that a template reads. If `is_condition` is true, the text is a bare
     /// expression.
     ///
     /// # Errors
@@ -191,7 +191,8 @@ impl Templates {
     /// Renders the content of a template file. The result is a string, a secret string or unknown.
     ///
     /// # Errors
-    /// The same as [`Templates::value`], located in the file. `place` is the start of the file.
+    /// The same as [`Templates::render_value`], located in the file. `place` is the start of the
+    /// file.
     pub fn text(&self, text: &str, place: &Place, scope: &Arc<dyn Scope>) -> Result<Value> {
         self.report_secrets(files::render_file(text, &[], place, &self.frame(scope)), scope)
     }
@@ -201,7 +202,7 @@ impl Templates {
     /// variable that the template reads.
     ///
     /// # Errors
-    /// The same as [`Templates::text`].
+    /// The same as [`Templates::render_text`].
     pub fn file(
         &self,
         file: &Source,
@@ -242,7 +243,7 @@ impl Templates {
     /// lookup. Returns `None` if the requested item does not exist.
     ///
     /// # Errors
-    /// The same as [`Templates::value`].
+    /// The same as [`Templates::render_value`].
     pub fn answer(&self, question: Question, scope: &Arc<dyn Scope>) -> Result<Option<Value>> {
         let (frame, place) = (self.frame(scope), Place::synthetic("a plugin"));
         let mut missing = false;

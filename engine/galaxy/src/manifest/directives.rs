@@ -61,8 +61,8 @@ struct Rule {
     includes: bool,
     /// The components that the path must start with.
     start: Vec<String>,
-    /// The components that the path must end with, anywhere below `start`. With `None`, `start` is
-    /// the whole path.
+    /// The components that the path must end with, anywhere below `prefix`. With `None`, `prefix`
+    /// is the whole path.
     end: Option<Vec<String>>,
 }
 
@@ -91,7 +91,8 @@ fn parse_directive(directive: &str) -> Result<Vec<Rule>, String> {
     let components = |pattern: &str| pattern.split('/').map(str::to_owned).collect::<Vec<_>>();
     let includes =
         !matches!(words.first(), Some(word) if word.ends_with("exclude") || *word == "prune");
-    // Ansible ignores `prune keys/`. Packing the directory would be the worse mistake.
+    // Ansible ignores `prune keys/` because of the trailing slash. Honour it, so that files that
+    // the user meant to exclude are not published.
     let directory =
         |name: &str| components(if includes { name } else { name.trim_end_matches('/') });
     let exact_rule = |pattern: &&str| Rule { includes, start: components(pattern), end: None };

@@ -37,7 +37,7 @@ fn has_import(directory: &Path, depth: usize) -> bool {
     })
 }
 
-/// Lists a directory. Most of those that are searched do not exist.
+/// Lists a directory. Errors give an empty list, because most candidate directories do not exist.
 fn entries(directory: &Path) -> Vec<PathBuf> {
     std::fs::read_dir(directory).into_iter().flatten().flatten().map(|entry| entry.path()).collect()
 }

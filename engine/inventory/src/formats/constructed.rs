@@ -91,7 +91,8 @@ pub(crate) fn constructed(config: &Node, builder: &mut InventoryBuilder) -> Resu
 /// A host name, and the data that expressions can read in addition to its variables.
 pub(crate) type KnownHost = (String, Arc<Map>);
 
-/// How a plugin's use of `compose`, `groups` and `keyed_groups` differs from the usual one.
+/// How a plugin's handling of `compose`, `groups` and `keyed_groups` differs from that of the
+/// `constructed` plugin.
 #[derive(Debug, Default)]
 pub(crate) struct Rules {
     /// If true, a failing `compose` expression is an error even without `strict`.

@@ -17,6 +17,8 @@ enum Section {
 #[derive(Default)]
 struct GroupDeclarations {
     groups: HashSet<String>,
+    /// Each reference to a group that did not exist yet: the name, the location, and the start of
+    /// the error message to use if the group is never declared.
     used: Vec<(String, Place, &'static str)>,
 }
 

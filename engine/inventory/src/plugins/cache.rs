@@ -22,7 +22,7 @@ pub(super) struct Selectors {
 }
 
 impl Selectors {
-    /// Returns the selectors of a plugin that reads only environment variables with these prefixes.
+    /// Returns the inputs of a plugin that reads only environment variables with these prefixes.
     pub(super) const fn variables(variables: &'static [&'static str]) -> Selectors {
         Selectors { variables, files: |_| Ok(Vec::new()) }
     }
@@ -43,7 +43,7 @@ pub(super) fn cached_or_fetch(plugin: &Plugin, options: &Options<'_>) -> Result<
         && entry.get("version").and_then(Value::as_int) == Some(VERSION)
         && let Some(response) = entry.get("response")
     {
-        // A cached response is as incomplete as it was when it was fetched.
+        // Repeat the original warnings, because they still apply to the cached response.
         for warning in entry.get("warnings").and_then(Value::as_list).unwrap_or_default() {
             options.warn(warning.to_string());
         }
@@ -110,7 +110,7 @@ fn cache_file(plugin: &Plugin, options: &Options<'_>) -> Result<Option<CacheFile
 }
 
 /// Returns a digest of everything that the response depends on: the inventory file, the variables
-/// that its templates may read, and the environment variables and files in `selectors`.
+/// that its templates may read, and the environment variables and files in `inputs`.
 fn cache_key(selectors: &Selectors, options: &Options<'_>) -> Result<String> {
     let source = &options.file.place().source;
     let text: &str = source.text();
@@ -134,7 +134,7 @@ fn cache_key(selectors: &Selectors, options: &Options<'_>) -> Result<String> {
         parts.push(format!("{name}={}", value.revealed()));
     }
     for path in files.iter().filter_map(|path| path.canonicalize().ok()) {
-        // A directory, or a file that the plugin cannot read either, counts only by its path.
+        // For a directory or an unreadable file, only the path is hashed.
         let content =
             if path.is_file() { std::fs::read(&path).unwrap_or_default() } else { Vec::new() };
         parts.push(format!("{} {}", path.display(), digest::content(&content)));

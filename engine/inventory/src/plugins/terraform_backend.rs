@@ -53,7 +53,8 @@ const DIRECT_BACKENDS: [(&str, &str); 3] = [
     ),
 ];
 
-/// Returns why a backend needs Terraform or OpenTofu, or `None` if it can be read directly.
+/// Returns the backend or setting that only Terraform or OpenTofu can handle, as a noun phrase for
+/// messages. Returns `None` if the state can be read directly.
 fn reason_for_cli(kind: &str, config: &Config) -> Option<String> {
     let Some((_, supported)) = DIRECT_BACKENDS.iter().find(|(name, _)| *name == kind) else {
         return Some(format!("the backend `{kind}`"));

@@ -10,7 +10,8 @@ use services::Failure;
 use std::path::{Path, PathBuf};
 use std::process::{Command, Stdio};
 
-/// Returns the state of an initialised project. `reason` names what requires the program.
+/// Returns the state of an initialised project. `reason` names the feature that requires Terraform
+/// or OpenTofu, for the error if neither is installed.
 pub(super) fn pull_from_project(
     project: &Path,
     reason: &str,
@@ -23,7 +24,7 @@ pub(super) fn pull_from_project(
 }
 
 /// Returns the state of a backend, by initialising a temporary project with these settings and
-/// configuration files. `reason` names what requires the program.
+/// configuration files. `reason` is as for `pull_from_project`.
 pub(super) fn pull_from_backend(
     kind: &str,
     settings: &Value,

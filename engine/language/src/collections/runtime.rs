@@ -81,8 +81,8 @@ pub fn in_group(module: &str, group: &str, search_from: &Path, collections: &[St
     })
 }
 
-/// Like [`in_group`], but `is_native_member` decides whether the module is a built-in member of a
-/// group, given the group's collection and short name.
+/// Like [`in_action_group`], but `is_native_member` decides whether the module is a built-in member
+/// of a group, given the group's collection and short name.
 pub fn in_group_with(
     module: &str,
     group: &str,

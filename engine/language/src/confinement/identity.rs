@@ -34,8 +34,8 @@ impl Identity {
         builder.finish().described_as(description)
     }
 
-    /// Returns the identity in the label of an unknown value. A label without one identifies
-    /// itself.
+    /// Extracts the identity from the label of an unknown value, combining them if there are
+    /// several. If there is none, the label's text is hashed instead.
     pub fn of_label(label: &str) -> Identity {
         let mut found: Vec<Identity> = label.split(START).skip(1).filter_map(parse).collect();
         if found.len() > 1 {

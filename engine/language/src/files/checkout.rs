@@ -14,8 +14,8 @@ pub const CHECKOUT_PLACEHOLDER: &str = "<project>";
 /// The initial working directory, set only if the program has since changed directory.
 static INITIAL_DIR: OnceLock<PathBuf> = OnceLock::new();
 
-/// Changes the working directory and remembers the original one, against which `typed` resolves the
-/// user's paths. A failure is ignored.
+/// Changes the working directory and remembers the original one, against which `resolve_cli_path`
+/// resolves the user's paths. A failure is ignored.
 pub fn change_directory(folder: &Path) {
     let initial_dir = std::env::current_dir().unwrap_or_default();
     // If this fails, a later error reports the missing files.

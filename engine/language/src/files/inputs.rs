@@ -27,8 +27,8 @@ pub const LIMIT: u64 = 256 << 20;
 /// writes, returns the planned content instead.
 ///
 /// # Errors
-/// The same as [`fs::read`]. Also fails if the file exceeds [`LIMIT`] bytes, as an endless device
-/// does.
+/// The same as [`fs::read`]. Also fails if the file exceeds [`MAX_FILE_BYTES`], as a device such as
+/// `/dev/zero` does.
 pub fn read(path: &Path) -> io::Result<Vec<u8>> {
     if let Some((content, _)) = super::planned::content(path)? {
         // The plan creates this file, so it is not an input.

@@ -17,7 +17,7 @@ const WAIT_NOTICE_DELAY: Duration = Duration::from_secs(10);
 /// Runs a program and captures its output. `name` identifies the program in messages.
 ///
 /// # Errors
-/// The program cannot be started, or prints more than [`LIMIT`] bytes.
+/// The program cannot be started, or prints more than [`MAX_STDOUT_BYTES`] bytes.
 pub fn of(command: &mut Command, name: &str) -> io::Result<Output> {
     command.stdout(Stdio::piped()).stderr(Stdio::piped());
     finished(command.spawn()?, name)
@@ -28,7 +28,7 @@ pub fn of(command: &mut Command, name: &str) -> io::Result<Output> {
 /// user.
 ///
 /// # Errors
-/// The child prints more than [`LIMIT`] bytes, in which case it is killed.
+/// The child prints more than [`MAX_STDOUT_BYTES`] bytes, in which case it is killed.
 pub fn finished(mut child: Child, name: &str) -> io::Result<Output> {
     let (stdout, stderr) = (child.stdout.take(), child.stderr.take());
     let captures_stderr = stderr.is_some();

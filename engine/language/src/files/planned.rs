@@ -169,7 +169,8 @@ pub fn is_changed_below(folder: &Path) -> bool {
     planned.paths.range(folder.clone()..).next().is_some_and(|(path, _)| path.starts_with(&folder))
 }
 
-/// Returns true if the plan changes or may create a path or anything below it.
+/// Returns true if the plan changes or may create a path or anything below it. (`Open` means that
+/// the path's existence is unknown until apply.)
 pub(crate) fn is_affected(path: &Path) -> bool {
     // Require an extension, because a short name often matches a task's arguments by chance.
     let may_be_created = || path.extension().is_some() && matches!(at(path, false), Found::Open(_));

@@ -18,6 +18,7 @@ const SCRIPT: &str = include_str!("helper.py");
 /// Bootstrap code that reads that line unbuffered, so that it consumes no further input.
 const BOOTSTRAP: &str = "import json; script, sources, fetched = json.loads(open(0, 'rb', 0, closefd=False).readline()); exec(script)";
 
+/// A running Python process that loads and calls plugins.
 pub(super) struct Helper {
     process: Child,
     input: ChildStdin,

@@ -26,7 +26,7 @@ use std::sync::{Arc, Mutex, RwLock};
 /// Maximum number of compiled templates in an environment before it is replaced with a new one.
 const MAX_CACHED_TEMPLATES: usize = 20_000;
 
-/// Further warnings are dropped.
+/// Maximum number of distinct warnings in a run. Further warnings are dropped.
 const MAX_WARNINGS: usize = 20;
 
 /// The environments of a run, one per syntax.

@@ -250,7 +250,8 @@ fn role_subdirectory(module: &str) -> &'static str {
     }
 }
 
-/// Implements `with_NAME: terms` for a task that uses `module`.
+/// Implements `with_NAME: terms` for a task that uses `module`. In `engine diff`, an unknown result
+/// carries a digest of the lookup's name and terms, so that revisions can be compared.
 pub(crate) fn with_lookup(
     name: &str,
     terms: &Node,

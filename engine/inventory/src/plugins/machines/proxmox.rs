@@ -335,7 +335,7 @@ fn hosts(response: &Value, options: &Options<'_>) -> Result<DiscoveredInventory>
                 })
                 .and_then(|interface| interface.get("address"))
                 .cloned();
-            // The file's groups are meant for guests, and must not catch the hypervisors.
+            // `groups` and `keyed_groups` are meant for guests, so do not apply them to nodes.
             rules.compose_only.insert(name.clone());
             let vars =
                 address.map(|address| (Value::str("ansible_host"), address)).into_iter().collect();

@@ -287,7 +287,8 @@ fn management_address(interfaces: &Value) -> Value {
         .unwrap_or_else(|| Value::str(""))
 }
 
-/// Returns the tag variables in the format of the selected plugin.
+/// Returns the tag variables in the format of the selected plugin. Each of the object's tags is a
+/// list of its ID, name and category.
 fn tags(object: &Value, profile: &PluginProfile) -> Vec<(&'static str, Value)> {
     let Some(tags) = object.get("tags").and_then(Value::as_list) else { return Vec::new() };
     let part = |tag: &Value, index: usize| {

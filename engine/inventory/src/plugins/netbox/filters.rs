@@ -99,8 +99,8 @@ fn fetch_schema(api: &Api<'_>) -> services::Result<Json> {
 
 /// Returns true if the list at `path` has this filter. The schema omits custom fields.
 fn has_filter(schema: &Json, path: &str, name: &str) -> bool {
-    // The schema's paths start with `/api` and NetBox's own base path; those of plugins do not
-    // count.
+    // The schema's paths may be prefixed with NetBox's base path and `/api`. Endpoints of NetBox
+    // plugins must not match.
     let is_list = |key: &str| key == path || key.ends_with(&format!("/api{path}"));
     let lists = schema["paths"].as_object().into_iter().flatten().filter(|(key, _)| is_list(key));
     let mut parameters =

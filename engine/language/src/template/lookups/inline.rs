@@ -43,7 +43,7 @@ impl InlineTerm {
     /// Parses a lookup term into its key and its `name=value` options.
     ///
     /// # Errors
-    /// An option is not listed in `known`.
+    /// An option is not listed in `valid_options`.
     pub(crate) fn parse(term: &str, known: &[&str]) -> Result<InlineTerm, Error> {
         let (mut key, mut options) = (Vec::new(), Vec::new());
         for word in split_words(term) {

@@ -47,7 +47,9 @@ impl PasswordFile {
 }
 
 /// Handles a term such as `path length=20 chars=ascii_letters,digits encrypt=sha512_crypt seed=x`.
-/// Returns the password stored in the file, generating it if there is none.
+/// Returns the password stored in the file, generating it if there is none. A plan writes no file,
+/// so the result is unknown if the password has yet to be generated, or if the file depends on an
+/// earlier task (`Open`).
 fn password(request: &Request<'_>, term: &str) -> Result<Value, Error> {
     let options_start = OPTIONS.iter().filter_map(|o| term.find(&format!(" {o}="))).min();
     let (path, options) = term.split_at(options_start.unwrap_or(term.len()));

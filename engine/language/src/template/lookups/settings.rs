@@ -25,8 +25,8 @@ impl<'a> Settings<'a> {
         Settings { request, environment: Environment::of_process(), term: HashMap::new() }
     }
 
-    /// Warns about arguments that are not among the `known` options. Ansible ignores them, but a
-    /// misspelled option, or one from a newer collection, may be meant to select another secret.
+    /// Warns about arguments that are not among the `supported` options. Ansible ignores them, but
+    /// a misspelled option, or one from a newer collection, may be meant to select another secret.
     pub(super) fn warn_of_unknown(&self, lookup: &str, known: &[&[&str]]) {
         let named = self.request.options.named.iter().map(|(name, _)| name);
         for name in named.chain(self.term.keys()) {

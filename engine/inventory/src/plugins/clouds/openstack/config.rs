@@ -11,7 +11,7 @@ use std::path::PathBuf;
 /// One region of a cloud.
 pub(super) struct Region {
     pub(super) cloud_name: String,
-    /// The region's name, unless the cloud names none.
+    /// The region's name, or `None` if the cloud does not specify one.
     pub(super) name: Option<String>,
     /// The cloud's entry, with the region's own values applied.
     pub(super) settings: Json,
@@ -34,7 +34,8 @@ fn standard_files(stem: &str, options: &Options<'_>) -> Vec<PathBuf> {
         .collect()
 }
 
-/// Returns the candidates for the files with clouds, with their secrets and with vendor profiles.
+/// Returns the paths to search for `clouds.yaml`, `secure.yaml` and `clouds-public.yaml` (vendor
+/// profiles), in that order.
 fn candidates(options: &Options<'_>) -> Result<[Vec<PathBuf>; 3]> {
     let environment = &options.environment;
     let path_from_env = |variable: &str| -> Vec<PathBuf> {

@@ -42,8 +42,8 @@ impl Search {
             self.shared.extend(address(first));
             return;
         }
-        // Ansible copies a literal each time it is read, so literals never repeat. Their entries
-        // are all ready from the start.
+        // Ansible copies a literal each time it is read, so literals never get aliases. A literal
+        // can be recognised because none of its entries is evaluated lazily.
         let slots = list
             .map(List::slots)
             .or_else(|| Some(dict?.slots().into_iter().map(|(_, slot)| slot).collect()))

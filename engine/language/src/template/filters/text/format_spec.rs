@@ -25,6 +25,7 @@ pub(crate) struct Spec {
     pub(crate) separator: Option<char>,
     /// For an integer, the minimum number of digits.
     pub(crate) precision: Option<usize>,
+    /// The presentation type, such as `d`, `f` or `x`.
     pub(crate) kind: Option<char>,
 }
 

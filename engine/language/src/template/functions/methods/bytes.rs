@@ -10,8 +10,9 @@ use crate::template::values::limits;
 use crate::template::values::sequences::{self, tuple};
 use minijinja::{Error, Value as JinjaValue};
 
-/// Private-use characters have no case and are not whitespace. They stand for the bytes that must
-/// be neither.
+/// The offset that maps a byte to a private-use character, which has no case and is not whitespace.
+/// It applies to the bytes that string methods would otherwise treat as letters or whitespace: 0x1c
+/// to 0x1f, and all non-ASCII bytes.
 const PRIVATE_USE: u32 = 0xe000;
 
 /// Maps each byte to one character, so that string methods can be applied to bytes.

@@ -8,7 +8,7 @@ use crate::template::values::errors::template_error;
 use crate::template::values::{integers, limits};
 use minijinja::{Error, State, Value as JinjaValue};
 
-/// A field's format specification may contain fields, but theirs may not.
+/// A field's format specification may contain nested fields, but only one level deep.
 const MAX_NESTING: usize = 2;
 
 struct Formatter<'a> {

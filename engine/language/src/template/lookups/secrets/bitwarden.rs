@@ -46,7 +46,7 @@ impl Bitwarden<'_> {
         Ok(json.as_list().map_or_else(|| vec![json.clone()], <[Value]>::to_vec))
     }
 
-    /// Returns the IDs of the collections with this name, in any case.
+    /// Returns the IDs of the collections with this name, ignoring case.
     fn collection_ids(&self, name: &str) -> Result<Vec<String>, Error> {
         let has_name = |collection: &&Value| {
             let found = collection.get("name").and_then(Value::as_str);
@@ -61,8 +61,8 @@ impl Bitwarden<'_> {
         Ok(ids)
     }
 
-    /// Returns the items whose property `search` equals `term`. An empty term gives all items, and
-    /// an empty `search` all that Bitwarden finds for the term.
+    /// Returns the items whose property `search` equals `term`. An empty `term` returns all items.
+    /// An empty `search` returns all of Bitwarden's search results for the term.
     fn items(
         &self,
         term: &str,

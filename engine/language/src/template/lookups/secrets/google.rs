@@ -130,7 +130,8 @@ pub(super) fn secrets(request: &Request<'_>) -> Result<Vec<Value>, Error> {
             })?;
         match outcome {
             Ok(secret) => out.push(secret),
-            // Only the service's refusal is tolerated, not a missing login or a network failure.
+            // `on_error` applies only to HTTP error responses, not to missing credentials or
+            // network failures.
             Err(failure) if on_error != "strict" && failure.status.is_some() => {
                 if on_error == "warn" {
                     settings

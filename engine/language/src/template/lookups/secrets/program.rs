@@ -17,7 +17,7 @@ pub(super) struct Program<'a> {
     pub(super) variables: Vec<(&'static str, String)>,
     /// The hint that is shown if the program cannot be started.
     pub(super) install_hint: &'static str,
-    /// Identifies the state of the store. Output is cached only for the same state.
+    /// Part of the cache key. It changes when the store does, so that stale output is not reused.
     pub(super) state: String,
 }
 

@@ -151,6 +151,8 @@ fn apply_proxies(settings: &mut Settings<'_>) -> Result<(), Error> {
     Ok(())
 }
 
+/// Reads the server's URL, namespace, TLS settings and timeout. `unchecked` disables certificate
+/// verification.
 fn server(settings: &Settings<'_>) -> Result<Server, Error> {
     let url = text(settings, "url", &["VAULT_ADDR", "BAO_ADDR"])?.ok_or_else(|| {
         let failure = Failure::new("the Vault server URL is not set");
