@@ -214,7 +214,8 @@ fn serve_modules(
     result
 }
 
-/// Takes the lock if a run asks for it, and sends the first message.
+/// Takes the lock for the run `claim`, if there is one, and sends the first message. Without a
+/// claim, the message itself lists the pending handlers (`owed`).
 fn send_hello(
     output: &mut impl Write,
     user: &str,
@@ -246,8 +247,8 @@ fn send_hello(
     Ok(progress)
 }
 
-/// Tries to take the host's lock for a run. On success, also settles pending lockout rollbacks,
-/// removes leftover temporary files, and adds the pending handlers to the response.
+/// Tries to take the host's lock for a run. On success, also resolves pending lockout rollbacks,
+/// removes leftover temporary files, and adds the pending handlers to the response as `owed`.
 fn try_lock_host(claim: &RunIdentity) -> LockAnswer {
     let lock_answer = run_lock::take(claim);
     if lock_answer.holder.is_some() {
@@ -344,7 +345,7 @@ fn receive(
             ToAgent::FindPackageFiles(names) => {
                 events.send(Event::send(FromAgent::PackageFiles(installed_files(&names)))).ok()
             }
-            // An interrupted run asks for this while a task may still occupy the runner.
+            // An interrupted run asks for a rollback while a task may still occupy the runner.
             ToAgent::PutBack(id) => {
                 let events = events.clone();
                 thread::spawn(move || {
@@ -491,8 +492,8 @@ fn forward_events(
     }
 }
 
-/// Notifies the controller that the agent is exiting and that the request `id` has failed. Used for
-/// a module that cannot be stopped otherwise.
+/// Notifies the controller that the agent is exiting (`BreaksOff`) and that the request `id` has
+/// failed. Used for a module that cannot be stopped otherwise.
 fn report_abort(output: &mut Output<impl Write>, id: u64, failure: Failure) -> io::Result<()> {
     // Send this first, so that the controller sends no further requests to this agent.
     output.send(FromAgent::BreaksOff)?;

@@ -95,8 +95,8 @@ pub trait Blobs: Send {
     }
 
     /// Announces the listing that the module iterates over and how much of it is left
-    /// ([`Entries::left`](protocol::listing::Entries::left)), so that the content of the next
-    /// entries can be prefetched. `None` stops prefetching.
+    /// ([`Entries::bytes_left`](protocol::listing::Entries::bytes_left)), so that the content of
+    /// the next entries can be prefetched. `None` stops prefetching.
     fn read_along(&mut self, _along: Option<(&Listing, usize)>) {}
 
     /// Returns the files that these packages have on other hosts of the run.
@@ -137,7 +137,8 @@ pub struct Host {
     declared: DeclaredResources,
     /// If true, managed resources are not tracked, because no caller needs them.
     pub is_uncounted: bool,
-    /// True if earlier tasks may change something elsewhere that this task depends on.
+    /// True if earlier tasks may change something elsewhere, such as on another host, that this
+    /// task depends on. A failure during a plan may then not recur in the apply.
     pub is_awaited: bool,
     /// Distinguishes this task from others that declare the same resources. May be empty.
     pub declarer: String,
@@ -156,7 +157,8 @@ pub struct Host {
     /// The package lists that this plan has fetched into a private directory. The inner value is
     /// `None` if fetching failed.
     fetched_package_lists: Option<Option<state::private_folder::PrivateFolder>>,
-    /// The pending handlers to persist before the first change.
+    /// The handlers that this task notifies. They are saved as pending before its first change, so
+    /// that they are not lost if the run is interrupted.
     pub owes: Vec<PendingHandler>,
     /// The journal entry to write before the first change.
     pub beginning: Option<state_files::journal_files::Beginning>,
@@ -248,7 +250,7 @@ impl Host {
         }
     }
 
-    /// Begins a dry run with the current environment and the timeout `time`, to check what the same
+    /// Begins a dry run with the current environment and this `timeout`, to check what the same
     /// module would still change.
     pub fn begin_recheck(&mut self, time: Duration) {
         let environment = std::mem::take(&mut self.programs.environment);
@@ -268,7 +270,7 @@ impl Host {
         std::mem::take(&mut self.overlay)
     }
 
-    /// Restores the overlay that `set_plan_aside` returned.
+    /// Restores the overlay that `suspend_plan` returned.
     pub fn restore_plan(&mut self, plan: Overlay) {
         self.overlay = plan;
     }
@@ -291,8 +293,8 @@ impl Host {
         self.task.is_replayed
     }
 
-    /// Returns true if this is a plan in which earlier tasks, on this host or possibly another, may
-    /// yet prevent a failure of the current one.
+    /// Returns true if this is a plan in which earlier tasks may yet prevent a failure of the
+    /// current one, because they may change another host (`is_awaited`) or this one (`is_begun`).
     pub(crate) fn earlier_tasks_may_fix(&self) -> bool {
         !self.live && !self.task.is_replayed && (self.is_awaited || self.overlay.is_begun)
     }
@@ -321,7 +323,7 @@ impl Host {
         self.programs.time_left()
     }
 
-    /// Sleeps for `time`, or until the task's timeout if that comes first. Intended for modules
+    /// Sleeps for `duration`, or until the task's timeout if that comes first. Intended for modules
     /// that poll.
     ///
     /// # Errors
@@ -401,7 +403,7 @@ impl Host {
         rmp_serde::to_vec_named(&self.overlay).unwrap_or_default()
     }
 
-    /// Replaces the overlay with one that another agent serialised with `take_overlay`.
+    /// Replaces the overlay with one that another agent serialised with `export_overlay`.
     pub fn put_overlay(&mut self, bytes: &[u8]) -> Result<(), ModuleError> {
         self.overlay = Overlay::parse(bytes)?;
         Ok(())

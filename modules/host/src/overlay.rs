@@ -31,13 +31,13 @@ pub struct Overlay {
     /// Files, directories and links, keyed by resolved absolute path. `None` marks a removed path.
     #[serde(with = "path_serialization::map")]
     pub(crate) nodes: BTreeMap<PathBuf, Option<Node>>,
-    /// Paths that were removed or created as empty directories, each with the length of `makers` at
-    /// that time. Anything at or below such a path that the plan does not contain can only come
-    /// from a later action in `makers`.
+    /// Paths that were removed or created as empty directories, each with the length of
+    /// `possible_creators` at that time. Anything at or below such a path that the plan does not
+    /// contain can only come from a later action in `possible_creators`.
     #[serde(with = "path_serialization::map")]
     pub(crate) certain: BTreeMap<PathBuf, usize>,
-    /// The paths in `certain` that are only presumed to be new and empty, since an earlier action
-    /// may have populated them.
+    /// The paths in `emptied_paths` that are only presumed to be new and empty, since an earlier
+    /// action may have populated them.
     #[serde(with = "path_serialization::set")]
     pub(crate) presumed: BTreeSet<PathBuf>,
     /// The predicted state of other resources, such as units and packages, keyed by kind and name.
@@ -126,7 +126,7 @@ pub(crate) enum OverlayEntry<'a> {
 }
 
 impl Overlay {
-    /// Deserialises the output of [`crate::Host::take_overlay`].
+    /// Deserialises the output of [`crate::Host::export_overlay`].
     pub fn parse(bytes: &[u8]) -> Result<Overlay, ModuleError> {
         rmp_serde::from_slice(bytes).map_err(|e| {
             ModuleError::failed(format!("cannot read the planned state of this host: {e}"))
@@ -151,7 +151,7 @@ impl Overlay {
     }
 
     /// Records a planned action whose effects are not fully known, such as a command or a package
-    /// install. `what` names it in messages.
+    /// install. `description` names it in messages.
     pub fn add_possible_creator(&mut self, what: impl Into<String>, effects: PossibleEffects) {
         self.makers.push(PossibleCreator { what: what.into(), makes: effects, command: None });
     }
@@ -163,7 +163,7 @@ impl Overlay {
     }
 
     /// Merges in the effects of a task that may or may not run, as uncertain. `after` and `changes`
-    /// are the overlay and the changes if it runs; `what` names it in messages.
+    /// are the overlay and the changes if it runs; `description` names it in messages.
     pub fn merge_uncertain(&mut self, after: Overlay, changes: &[Change], what: &str) {
         for creator in after.makers.into_iter().skip(self.makers.len()) {
             self.makers.push(PossibleCreator { what: what.to_owned(), ..creator });
@@ -199,8 +199,9 @@ impl Overlay {
         self.creator_since(first_index, object)
     }
 
-    /// Returns the number of actions that preceded the plan's last removal of a path, or its
-    /// creation of an empty ancestor directory. Those actions cannot have created the path.
+    /// Returns the index of the first action in `possible_creators` that may have created `path`.
+    /// Actions are irrelevant if the plan later removed the path or an ancestor, or created it as
+    /// an empty directory.
     fn creators_before(&self, path: &Path) -> usize {
         path.ancestors().filter_map(|at| self.certain.get(at)).max().copied().unwrap_or_default()
     }
@@ -274,7 +275,7 @@ impl Overlay {
     }
 
     /// Marks the directories that the plan has created as only presumed to be new and empty, unless
-    /// they are in `certain`, an earlier snapshot of the paths known to be empty or removed.
+    /// they are in `previously_emptied`, an earlier snapshot of `emptied_paths`.
     pub(crate) fn presume_new_since(&mut self, certain: &BTreeMap<PathBuf, usize>) {
         let is_new = |path: &&PathBuf| {
             !certain.contains_key(*path) && matches!(self.nodes.get(*path), Some(Some(_)))
@@ -353,8 +354,8 @@ impl Overlay {
         self.nodes.insert(path, Some(node));
     }
 
-    /// Records new attributes (mode, owner, times) for a path. Unlike `put`, leaves its content as
-    /// uncertain as it was.
+    /// Records new attributes (mode, owner, times) for a path. Unlike `insert`, leaves its content
+    /// as uncertain as it was.
     pub(crate) fn set_attributes(&mut self, path: PathBuf, node: Node) {
         self.nodes.insert(path, Some(node));
     }

@@ -117,8 +117,8 @@ impl DeclaredResources {
 }
 
 impl Host {
-    /// Ends a module run and returns the changes recorded since `begin`, except those that were
-    /// streamed already.
+    /// Ends a module run and returns the changes recorded since `begin_module_run`, except those
+    /// that were streamed already.
     pub fn finish(&mut self) -> Vec<Change> {
         self.changes.finish()
     }
@@ -158,7 +158,8 @@ impl Host {
         result
     }
 
-    /// Removes and returns the resources that the module run manages. Call it after `finish`.
+    /// Removes and returns the resources that the module run manages. Call it after
+    /// `finish_module_run`.
     pub fn take_declared(&mut self) -> Vec<Resource> {
         self.declared.take()
     }
@@ -195,7 +196,7 @@ impl Host {
     }
 
     /// Adds a resource to those that the task manages, merging it with an earlier entry of the same
-    /// kind and name.
+    /// kind and name. Does nothing if resource tracking is off (`is_uncounted`).
     pub(crate) fn add_managed_resource(&mut self, mut resource: Resource) {
         if self.is_uncounted {
             return;
@@ -235,7 +236,8 @@ impl Host {
         }
     }
 
-    /// Records a change that was checked against the reviewed plan earlier.
+    /// Records a change that was checked against the reviewed plan earlier. In a plan, `brought_by`
+    /// is set to any earlier action that may make the change unnecessary.
     pub(crate) fn record_unchecked(&mut self, mut change: Change) {
         if let Some(cause) = self.guesses.as_ref().and_then(|guesses| guesses.prerequisite.as_ref())
         {

@@ -42,8 +42,8 @@ impl Host {
         }
     }
 
-    /// Restores the overlay, the secret files and the rollback on connection loss from the state
-    /// that the previous agent got from `into_memory`.
+    /// Restores the overlay, the secret files and the lockout guard from the state that the
+    /// previous agent got from `into_handover`.
     ///
     /// # Errors
     /// The overlay cannot be parsed.
@@ -57,8 +57,8 @@ impl Host {
 }
 
 /// Replaces this process with `program`, passing `args` and one more argument: the file descriptor
-/// from which [`inherited`] reads `state`. The program is saved as `name` next to the running
-/// executable, for later runs. Returns only if it cannot be started.
+/// from which [`read_inherited_state`] reads `state`. The program is saved as `name` next to the
+/// running executable, for later runs. Returns only if it cannot be started.
 pub fn replace_with(
     name: &str,
     program: &[u8],
@@ -117,8 +117,8 @@ fn install(path: &Path, program: &[u8]) -> io::Result<()> {
     Ok(new.into_temp_path().persist(path)?)
 }
 
-/// Deserialises the state that [`replace_with`] passed in the file descriptor with this number, and
-/// closes it. Must be called before this process opens any file.
+/// Deserialises the state that [`replace_process`] passed in the file descriptor with this number,
+/// and closes it. Must be called before this process opens any file.
 ///
 /// # Errors
 /// `descriptor` is not an open file descriptor, or it does not contain the expected state.

@@ -7,7 +7,7 @@
 //! the module run can change nothing more.
 //!
 //! Most modules record a change and then make it. A module that starts to act before it has
-//! recorded anything is stopped and *rehearsed*: it runs as a plan, the changes of that plan are
+//! recorded anything is stopped and dry-run: it runs as a plan, the changes of that plan are
 //! checked, and then it runs again.
 
 use crate::{Host, protection};
@@ -23,7 +23,7 @@ use std::collections::{HashMap, HashSet};
 /// The length of a fingerprint in bytes.
 pub const FINGERPRINT_BYTES: usize = 16;
 
-/// The kind of the placeholder change for a task whose rehearsal could not predict its changes.
+/// The kind of the placeholder change for a task whose dry run could not predict its changes.
 pub const UNPREDICTABLE_TASK: &str = "task";
 
 /// Returns the truncated HMAC-SHA256 of a value, in hex.
@@ -77,7 +77,8 @@ impl Restriction {
         change
     }
 
-    /// Returns true if a change needs no decision from the controller.
+    /// Returns true if a change needs no decision from the controller: the review allows any change
+    /// (`is_open`), lists this one, or the controller has already approved it.
     fn permits(&self, change: &Change) -> bool {
         let equals = |expected: &Option<String>, value: &Value| {
             expected
@@ -187,11 +188,11 @@ impl Host {
         Ok(())
     }
 
-    /// Must be called before anything that changes the system and is not checked by `approve`
+    /// Must be called before anything that changes the system and is not checked by `check_changes`
     /// itself.
     ///
     /// # Errors
-    /// A change was refused, or none has been approved yet. In the second case, `run_checked`
+    /// A change was refused, or none has been approved yet. In the second case, `run_with_review`
     /// dry-runs the module to check its changes, and then runs it again.
     pub(crate) fn require_approval(&mut self) -> Result<(), ModuleError> {
         if let Some(restriction) = self
@@ -254,8 +255,8 @@ impl Host {
         }
     }
 
-    /// Runs a module. If it tries to act before it has recorded a change, it is first rehearsed:
-    /// run as a plan whose changes are checked against the reviewed plan.
+    /// Runs a module. If it tries to act before it has recorded a change, it is first dry-run, and
+    /// the predicted changes are checked against the reviewed plan.
     ///
     /// # Errors
     /// The module's errors. A refusal is an error even if the module ignores it.

@@ -20,7 +20,7 @@ impl Blobs for TestContent {
     fn fetch(&mut self, hash: &str) -> Result<LargeContent, ModuleError> {
         self.0
             .lock()
-            .expect("no test panics inside")
+            .expect("the lock is not poisoned")
             .get(hash)
             .cloned()
             .map(LargeContent::from)
@@ -57,14 +57,14 @@ impl TestHost {
     /// Stores content and returns its digest.
     pub fn blob(&mut self, content: &[u8]) -> String {
         let hash = crate::formats::digest::content(content);
-        self.stock.0.lock().expect("no test panics inside").insert(hash.clone(), content.to_vec());
+        self.stock.0.lock().expect("the lock is not poisoned").insert(hash.clone(), content.to_vec());
         hash
     }
 
     /// Writes a file in the temporary directory, creating its parents.
     pub fn write(&self, name: &str, content: impl AsRef<[u8]>) {
         let path = self.path(name);
-        fs::create_dir_all(path.parent().expect("beneath the directory")).expect("parents");
+        fs::create_dir_all(path.parent().expect("the path has a parent")).expect("parents");
         fs::write(path, content).expect("written");
     }
 
@@ -73,8 +73,8 @@ impl TestHost {
         self.write(name, script);
         let path = self.path(name);
         fs::set_permissions(&path, std::os::unix::fs::PermissionsExt::from_mode(0o755))
-            .expect("allowed");
-        let folder = path.parent().expect("beneath the directory").display().to_string();
+            .expect("the mode can be set");
+        let folder = path.parent().expect("the path has a parent").display().to_string();
         self.environment =
             vec![("PATH".to_string(), format!("{folder}:/usr/sbin:/usr/bin:/sbin:/bin"))];
     }
@@ -90,8 +90,8 @@ impl TestHost {
         fn walk(dir: &std::path::Path, base: &std::path::Path, out: &mut Vec<String>) {
             use std::os::unix::fs::PermissionsExt;
             for entry in fs::read_dir(dir).expect("readable").map(|e| e.expect("an entry").path()) {
-                let meta = fs::symlink_metadata(&entry).expect("there");
-                let name = entry.strip_prefix(base).expect("beneath").display().to_string();
+                let meta = fs::symlink_metadata(&entry).expect("the entry exists");
+                let name = entry.strip_prefix(base).expect("the entry is below the base").display().to_string();
                 let mode = meta.permissions().mode() & 0o7777;
                 if meta.is_dir() {
                     out.push(format!("{name}/ {mode:o}"));
@@ -132,7 +132,7 @@ impl SeededRandom {
         (self.0 >> 33) as usize % limit
     }
 
-    /// Returns a string of up to `most` random `pieces`.
+    /// Returns a string of up to `max_pieces` random `pieces`.
     pub fn text(&mut self, pieces: &[&str], most: usize) -> String {
         (0..self.below(most + 1)).map(|_| pieces[self.below(pieces.len())]).collect()
     }
@@ -177,7 +177,7 @@ impl Server {
                 let path = head.split_whitespace().nth(1).unwrap_or_default().to_string();
                 record
                     .lock()
-                    .expect("no test panics inside")
+                    .expect("the lock is not poisoned")
                     .push(head + &String::from_utf8_lossy(&body));
                 let (status, body) =
                     answers.get(&path).cloned().unwrap_or(("404 Not Found".into(), String::new()));
@@ -193,6 +193,6 @@ impl Server {
 
     /// Returns the requests received so far, with headers and body.
     pub fn seen(&self) -> Vec<String> {
-        self.seen.lock().expect("no test panics inside").clone()
+        self.seen.lock().expect("the lock is not poisoned").clone()
     }
 }

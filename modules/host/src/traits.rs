@@ -47,7 +47,7 @@ pub struct ModuleTraits {
     pub not_pipelined: bool,
     /// It only reports the result of an earlier task, so it is not compared with a reviewed plan.
     pub not_reviewed: bool,
-    /// It only runs something, so the statistics do not expect it to declare resources.
+    /// It only runs a program, so the statistics do not expect it to declare resources.
     pub only_runs: bool,
     /// It only works on files, so it finishes quickly and cannot affect the connection.
     pub only_touches_files: bool,
@@ -91,7 +91,7 @@ pub struct ModuleTraits {
     /// The arguments with which a task may replace existing content. `removal_argument` does not
     /// restore that content.
     pub replacing_arguments: &'static [&'static str],
-    /// The secret arguments that cannot be recognized by name.
+    /// The secret arguments that cannot be recognised by name.
     pub secret_arguments: &'static [&'static str],
     /// The argument and value with which `--prune` makes a task remove a named resource, such as a
     /// container, that it has created.

@@ -128,7 +128,7 @@ pub trait FromValue: Sized {
     fn blank() -> Self;
 }
 
-/// Finds an argument's value in `given`, under its name or an alias. `null` is treated as omitted.
+/// Finds an argument's value in `args`, under its name or an alias. `null` is treated as omitted.
 pub fn find<'a>(given: &'a Map, argument: &Argument) -> Option<(&'a str, &'a Value)> {
     // Tasks specify few arguments, so a linear scan is faster than hashing every declared name.
     let find_by_name = |name: &&str| {
@@ -354,7 +354,8 @@ impl<'a> ArgumentParser<'a> {
         Some((argument, find(self.given, argument)))
     }
 
-    /// Records the error for an argument's invalid value, with the nearest of `choices` as a hint.
+    /// Records the error for an argument's invalid value, with the closest of `choices` as a hint
+    /// and Ansible's wording in `familiar`.
     fn record_invalid_value(
         &mut self,
         argument: &Argument,

@@ -1,8 +1,8 @@
 //! Strings that carry arbitrary bytes, like Python's `surrogateescape`: a byte that is not UTF-8 is
 //! held as a private-use character.
 //!
-//! All strings of a playbook have this form. Use [`lossless`] where bytes become a value, and
-//! [`restored`] where a value becomes bytes.
+//! All strings of a playbook have this form. Use [`decode_lossless`] where bytes become a value,
+//! and [`to_raw_bytes`] where a value becomes bytes.
 
 /// The base code point for non-UTF-8 bytes. It is at the end of the private-use area, which real
 /// text does not use.
@@ -14,8 +14,8 @@ fn may_have_raw_bytes(text: &str) -> bool {
     text.as_bytes().contains(&0xf4)
 }
 
-/// Converts bytes to an editable string that [`restored`] converts back. Bytes that are not UTF-8
-/// become private-use characters.
+/// Converts bytes to an editable string that [`to_raw_bytes`] converts back. Bytes that are not
+/// UTF-8 become private-use characters.
 pub fn lossless(bytes: &[u8]) -> String {
     let mut out = String::with_capacity(bytes.len());
     let push_raw_bytes = |bytes: &[u8], out: &mut String| {
@@ -47,7 +47,7 @@ pub fn surrogate(c: char) -> Option<u16> {
     raw_byte(c).map(|byte| 0xdc00 + u16::from(byte))
 }
 
-/// Returns the byte that a character from [`lossless`] represents; `None` for an ordinary
+/// Returns the byte that a character from [`decode_lossless`] represents; `None` for an ordinary
 /// character.
 fn raw_byte(c: char) -> Option<u8> {
     u8::try_from(u32::from(c).wrapping_sub(RAW_BYTE_BASE)).ok().filter(|byte| *byte >= 0x80)
@@ -75,7 +75,7 @@ pub fn readable(bytes: &[u8]) -> Option<String> {
     text.then_some(out)
 }
 
-/// Converts a string from [`lossless`] for display, showing its invalid bytes as `\xe9`.
+/// Converts a string from [`decode_lossless`] for display, showing its invalid bytes as `\xe9`.
 pub fn legible(text: &str) -> String {
     if !may_have_raw_bytes(text) {
         return text.to_owned();
@@ -90,7 +90,7 @@ pub fn legible(text: &str) -> String {
     out
 }
 
-/// Converts a string from [`lossless`] back to its bytes.
+/// Converts a string from [`decode_lossless`] back to its bytes.
 pub fn restored(text: &str) -> Vec<u8> {
     if !may_have_raw_bytes(text) {
         return text.as_bytes().to_vec();

@@ -131,8 +131,8 @@ impl Change {
             brought_by: None,
         }
     }
-    /// Returns true if a planned change is certain to happen; false if an earlier task may have
-    /// made it already, or only parts of the content are known.
+    /// Returns true if a planned change is certain to happen; false if an earlier task
+    /// (`brought_by`) may have made it already, or only parts of the content are known.
     pub fn is_certain(&self) -> bool {
         let is_whole = |field: &Field| {
             field.name == "content"

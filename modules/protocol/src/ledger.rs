@@ -1,8 +1,8 @@
 //! The ledger in format 1: which resources are managed on a host, for which project, and since
 //! which run. Each host stores its own.
 //!
-//! It holds the declared tasks and the resources that they found or made correct, not the state
-//! itself. Drift is detected by planning each task again, so it uses the same code as an apply.
+//! It lists the declared tasks and the resources that they manage, but not the state of those
+//! resources. Drift is detected by planning each task again, so it uses the same code as an apply.
 
 use crate::change::{Action, Change};
 use serde::{Deserialize, Serialize};
@@ -77,7 +77,8 @@ pub struct Name {
     pub host: String,
 }
 
-/// Another name under which a host's ledger has the tasks of a run.
+/// Another project or host name under which the ledger has some of a run's tasks, as after a
+/// rename.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Known {
     /// The name.
@@ -138,7 +139,7 @@ pub struct Resource {
     /// True if it is declared absent.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub absent: bool,
-    /// True if this project created it.
+    /// True if this project created it, or added a part to it (see `whole`).
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub made: bool,
     /// True if it did not exist before this project added its part.
@@ -242,8 +243,9 @@ impl Resource {
         })
     }
 
-    /// Marks a resource that this project adds a part to as `made`. `whole` then records whether
-    /// the project also created the resource.
+    /// Marks a resource that this project adds a part to, such as a line in a file. This sets
+    /// `made`, and moves its previous meaning, that the project created the whole resource, to
+    /// `whole`.
     pub fn mark_as_edited(&mut self) {
         (self.whole, self.made) = (self.made, true);
     }
@@ -428,13 +430,14 @@ impl Ledger {
         names.into_iter().map(known).filter(|known| known.same > 0).collect()
     }
 
-    /// Returns true if a task may belong to another project of the same name, because a different
-    /// clone declared it last.
+    /// Returns true if a task may belong to another project of the same name, because it was last
+    /// declared from a different clone of the repository.
     pub fn may_belong_to_other_project(&self, run: &Run, task: &Task) -> bool {
         let Some(run_clone) = &run.clone else { return false };
         match &task.clone {
             Some(clone) => !clone.is_empty() && clone != run_clone,
-            // Earlier versions recorded only the user, not the clone.
+            // Earlier versions did not record the clone, so compare the user of the run in which
+            // the task last changed something (`set`).
             None => self
                 .runs
                 .iter()
@@ -443,8 +446,8 @@ impl Ledger {
         }
     }
 
-    /// Merges the tasks that ran (`seen`) into the ledger. After a complete run, marks the
-    /// project's other tasks on that host as dropped.
+    /// Merges the `executed` tasks into the ledger. After a complete run, marks the project's other
+    /// tasks on that host as dropped.
     fn declare(&mut self, run: &Run, seen: Vec<Seen>) {
         self.adopt_renamed_tasks(run);
         let mut old = std::mem::take(&mut self.tasks);

@@ -91,8 +91,8 @@ impl Listing {
         Entries { left: &self.0 }
     }
 
-    /// Returns the entries in the last `left` bytes of the listing, to resume at a position from
-    /// [`Entries::left`].
+    /// Returns the entries in the last `bytes_left` bytes of the listing, to resume at a position
+    /// from [`Entries::bytes_left`].
     pub fn entries_in_tail(&self, left: usize) -> Entries<'_> {
         Entries { left: self.0.get(self.0.len().saturating_sub(left)..).unwrap_or_default() }
     }

@@ -119,8 +119,8 @@ pub enum ToAgent {
     /// Roll back the changes to login access that the run with this ID has made.
     PutBack(String),
     /// Return the resources that would no longer be declared if this run ended now. For
-    /// `Run::default()`, return only all [`names`](Undeclared::names) under which the ledger has
-    /// tasks.
+    /// `Run::default()`, return only all [`names`](UndeclaredResources::names) under which the
+    /// ledger has tasks.
     FindUndeclared(Run),
     /// Record that a saved plan is being applied, which must not happen twice.
     UsePlan {
@@ -228,7 +228,7 @@ pub enum FromAgent {
     },
     /// The response to `Close`: why the run could not be recorded, if it could not.
     Closed(Option<String>),
-    /// The response to `FindBroken`.
+    /// The response to `FindBroken`: the project's interrupted runs.
     Broken(Vec<String>),
     /// The response to `LookAtGuard` and `PutBack`.
     Guard(RollbackState),
@@ -317,7 +317,7 @@ pub struct PlanUse {
     pub whole: bool,
 }
 
-/// Identifies a run that changes hosts to other runs.
+/// The identity of a run that changes hosts, as shown to other runs that find a host locked.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub struct RunIdentity {
     /// The run ID.
@@ -338,7 +338,7 @@ impl RunIdentity {
         URL_SAFE_NO_PAD.encode(serde_json::to_vec(self).unwrap_or_default())
     }
 
-    /// Decodes an identity from `to_word`; `None` if the word is malformed.
+    /// Decodes an identity from `encode`; `None` if it is malformed.
     pub fn of_word(word: &str) -> Option<RunIdentity> {
         serde_json::from_slice(&URL_SAFE_NO_PAD.decode(word).ok()?).ok()
     }

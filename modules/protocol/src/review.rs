@@ -74,7 +74,7 @@ impl Review {
         Review { key, changes, ..Review::default() }
     }
 
-    /// Creates the review of a request that is not held to a plan.
+    /// Creates a review that permits any change, for a request without a reviewed plan.
     pub fn open() -> Review {
         Review { is_open: true, ..Review::default() }
     }

@@ -41,8 +41,8 @@ impl Handover {
         replacement::inherited(descriptor)
     }
 
-    /// Restores the core agent's state in a new host and in this process. Returns its progress, and
-    /// whether it was on hold.
+    /// Restores the core agent's state in a new host and in this process. Returns the runner's
+    /// state, and whether the run was stopped.
     pub(super) fn restore(self, host: &mut Host) -> io::Result<(Progress, bool)> {
         let Handover { host: memory, mut progress, is_held } = self;
         progress.log.steps.reopen()?;

@@ -44,7 +44,7 @@ impl<W: Write> Output<W> {
         self.flush()
     }
 
-    /// Buffers a message. The caller must call `flush` when it is `due`.
+    /// Buffers a message. The caller must call `flush` by `flush_deadline`.
     pub(super) fn send_batched(&mut self, message: FromAgent) -> io::Result<()> {
         self.due.get_or_insert_with(|| Instant::now() + BATCH_DELAY);
         self.writer.write_all(&frame(message)?)

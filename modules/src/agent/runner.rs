@@ -69,8 +69,9 @@ pub(super) fn run_all(
         // If the receiver is gone, the module is about to be stopped anyway.
         let _ = sent.map(|()| wait.recv());
     });
-    // The number of queued jobs that had already arrived when a task last waited for more. If each
-    // of them waited again, twenty would take a second.
+    // A package task waits briefly for further requests, to resolve their packages together. This
+    // counts the queued jobs that arrived by the end of that wait. If each of them waited again,
+    // twenty would take a second.
     let mut awaited: usize = 0;
     let mut last_step = None;
     // After a signal the connection may stay open, so waiting for another job would never end.

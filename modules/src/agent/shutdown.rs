@@ -19,7 +19,8 @@ static WAS_SIGNALLED: AtomicBool = AtomicBool::new(false);
 
 static SIGNAL_PIPE: Mutex<Option<PipeReader>> = Mutex::new(None);
 
-/// Installs handlers for SIGHUP and SIGTERM that write a byte to the pipe that `watch` reads.
+/// Installs handlers for SIGHUP and SIGTERM that write a byte to the pipe that
+/// `spawn_signal_watcher` reads.
 pub(super) fn listen() {
     let Ok((reader, writer)) = io::pipe() else { return };
     *SIGNAL_PIPE.lock().unwrap_or_else(PoisonError::into_inner) = Some(reader);

@@ -36,8 +36,9 @@ pub(super) struct Log {
     secrets: TaskSecrets,
 }
 
-/// Plans a task, and applies a live request only if it touches one of the resources in
-/// `request.only`. Otherwise no changes are reported, but later tasks see the plan.
+/// Plans a task, and applies a live request only if it touches one of the targeted resources
+/// (`request.only`), which the response then lists in `met`. Otherwise no changes are reported, but
+/// later tasks see the plan.
 fn run_if_targeted(
     find: ModuleLookup,
     host: &mut Host,
@@ -100,6 +101,7 @@ pub(super) fn handle_request(
             &request,
         )
     } else {
+        // Check mode (`fresh`) and drift checks (`remembered`) produce no plan to review.
         let is_for_review = !request.live && !request.fresh && !request.remembered;
         let mut response = run_or_resume(find, host, request, is_probe, limit, log);
         if is_for_review {
@@ -114,7 +116,8 @@ pub(super) fn handle_request(
 }
 
 /// Runs a request and journals its result. On resume, returns the journalled result instead if the
-/// step had finished and is still valid.
+/// step had finished and is still valid. A request that only queries the journal (`step.asks`) does
+/// not start an unfinished step.
 fn run_or_resume(
     find: ModuleLookup,
     host: &mut Host,
@@ -187,7 +190,8 @@ fn run_or_resume(
 }
 
 /// Returns true if a finished step's resources are still as it left them, as far as can be checked
-/// without changing anything.
+/// without changing anything. Those that the journal cannot verify (`finished.open`) are checked by
+/// planning the task again.
 fn is_still_valid(
     find: ModuleLookup,
     host: &mut Host,
@@ -582,7 +586,8 @@ fn catch_panic<T>(
     name: &str,
     work: impl FnOnce() -> Result<T, ModuleError>,
 ) -> Result<T, ModuleError> {
-    // No partial state in the host can mislead a later module, because `begin` resets it.
+    // No partial state in the host can mislead a later module, because `begin_module_run` resets
+    // it.
     catch_unwind(AssertUnwindSafe(work)).unwrap_or_else(|panic| {
         let message = panic
             .downcast_ref::<String>()

@@ -8,8 +8,8 @@ use std::path::PathBuf;
 pub enum Assumption {
     /// Assume that it does not exist. For tasks that declare the whole content.
     Missing,
-    /// Assume a file of which only the lines written by the plan are known. For tasks that edit
-    /// part of a file.
+    /// Assume that the file exists, and that only the lines written by the plan are known. For
+    /// tasks that edit part of a file.
     There,
 }
 

@@ -132,8 +132,8 @@ fn is_archive_of(archive: &str, package: &str) -> bool {
     version.is_some_and(|version| version.starts_with(|first: char| first.is_ascii_digit()))
 }
 
-/// Runs the command `words` with the further arguments `operands` in the C locale, and returns its
-/// stdout; empty if it cannot be run.
+/// Runs the command `base_argv` with the further arguments `operands` in the C locale, and returns
+/// its stdout; empty if it cannot be run.
 fn stdout_of(words: impl IntoIterator<Item = impl Into<String>>, operands: &[String]) -> String {
     let context =
         CommandContext { environment: &[], deadline: None, children: &Children::default() };

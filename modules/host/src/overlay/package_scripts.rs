@@ -22,8 +22,8 @@ const REWRITTEN_FILES: [(&[&str], &[&str]); 6] = [
 ];
 
 impl Overlay {
-    /// Marks the content of the files that installing a package rewrites as unknown. `what` names
-    /// the package in messages.
+    /// Marks the content of the files that installing a package rewrites as unknown. `description`
+    /// names the package in messages.
     pub(crate) fn mark_rewritten_files_unknown(&mut self, package: &str, what: &str) {
         let rules = REWRITTEN_FILES
             .iter()

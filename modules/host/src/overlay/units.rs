@@ -21,8 +21,8 @@ fn matches(pattern: &str, name: &str) -> bool {
 }
 
 impl Overlay {
-    /// Marks the state of the system units that match `pattern` as unknown. `what` names the task
-    /// that may change them.
+    /// Marks the state of the system units that match `pattern` as unknown. `description` names the
+    /// task that may change them.
     pub fn mark_units_unknown(&mut self, pattern: &str, what: &str) {
         self.states.retain(|(kind, name), _| kind != UNIT || !matches(pattern, name));
         self.set_state(UNCERTAIN_UNITS, pattern, Value::str(what));

@@ -339,7 +339,7 @@ impl Packages<'_> {
         self.is_planned(&row.label(), (row.action != Action::Delete).then_some(&row.version))
     }
 
-    /// Returns the installed version of each package in a transaction, by label.
+    /// Returns the installed version of each package in a transaction, by resource name.
     pub(super) fn installed_rpm_versions(
         &mut self,
         rows: &[Row],

@@ -115,8 +115,8 @@ pub struct Step {
     /// True if the new version is known only after installation. `after` is then the oldest
     /// possible version, if known.
     pub unknown: bool,
-    /// True if the package comes from an unnamed repository, typically a private one. It may not
-    /// follow the distribution's rules about what packages install.
+    /// True for a third-party package: one from an unnamed repository, typically a private one. It
+    /// may not follow the distribution's rules about what packages install.
     pub homemade: bool,
 }
 
@@ -254,8 +254,8 @@ impl Packages<'_> {
         }
     }
 
-    /// Fetches from other hosts of the run the file lists of the new third-party packages
-    /// that have no cached archive here.
+    /// Fetches from other hosts of the run the file lists of the new third-party (`homemade`)
+    /// packages that have no cached archive here.
     fn file_lists_from_other_hosts<'s>(
         &mut self,
         new: impl Iterator<Item = &'s Step>,
@@ -315,8 +315,8 @@ impl Packages<'_> {
         }
     }
 
-    /// Runs a changing command and fails with the message `error_context` if it does not succeed.
-    /// Returns `None` in a plan, where nothing runs.
+    /// Runs a command that modifies the host, and fails with the message `error_context` if it does
+    /// not succeed. Returns `None` in a plan, where nothing runs.
     fn perform(
         &mut self,
         command: &Command,

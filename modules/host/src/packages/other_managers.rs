@@ -183,7 +183,7 @@ impl Packages<'_> {
     }
 
     /// Sets the install reason of packages to `explicit` or `dependency`, by running the manager
-    /// with `words` and each name. `explicit_packages` lists the packages that are explicitly
+    /// with `args` and each name. `explicit_packages` lists the packages that are explicitly
     /// installed at present.
     pub fn keep_as(
         &mut self,
@@ -281,13 +281,13 @@ impl Program {
         Program { manager, executable: None, options, of_command: Vec::new(), done: Vec::new() }
     }
 
-    /// Returns true if the exit code is 0 or another that counts as success for this manager.
+    /// Returns true if the exit code is 0 or in `done`, this manager's other success codes.
     pub(super) fn succeeded(&self, output: &Output) -> bool {
         output.success() || self.done.contains(&output.code)
     }
 
     /// Builds the manager's non-interactive command line with its common options, followed by
-    /// `words`.
+    /// `args`.
     pub(super) fn command(&self, words: Vec<String>) -> Command {
         let start: &[&str] = match self.manager {
             Manager::Dnf | Manager::Yum | Manager::Apt => &["-y"],
@@ -308,7 +308,8 @@ impl Program {
         Command { environment: vec![("LC_ALL".into(), "C".into())], ..Command::new(argv) }
     }
 
-    /// Returns the subcommand, options and names that put packages into the desired state.
+    /// Returns the subcommand, its options (`of_command`) and the names that put packages into the
+    /// desired state.
     pub(super) fn subcommand_args(&self, wanted: Wanted, names: &[String]) -> Vec<String> {
         let words: &[&str] = match (self.manager, wanted) {
             (Manager::Apk, Wanted::Absent) => &["del"],

@@ -66,8 +66,8 @@ pub fn is_valid_job_id(id: &str) -> bool {
 }
 
 impl Job {
-    /// Builds an async job from a request for [`STARTER`], fetching the file content that its
-    /// module will need.
+    /// Builds an async job from a request for [`ASYNC_WRAPPER_MODULE`], fetching the file content
+    /// that its module will need.
     pub fn from_request(host: &mut Host, request: Request) -> Result<Job, ModuleError> {
         let text = |name: &str| {
             request.args.get(name).and_then(Value::as_str).unwrap_or_default().to_string()

@@ -249,7 +249,7 @@ pub fn predict_for_task(module: &str, args: &Map) -> CommandEffects {
     }
 }
 
-/// Predicts what the command with the argv `words` may create when it runs in `working_dir`.
+/// Predicts what the command `argv` may create when it runs in `working_dir`.
 pub fn predict_for_command(words: &[String], working_dir: &Path) -> CommandEffects {
     if let Some(line) = shell_script_of(words) {
         return line::predict_effects(line, working_dir);
@@ -332,7 +332,7 @@ fn shell_script_of(words: &[String]) -> Option<&str> {
         .then_some(line)
 }
 
-/// Returns true if the command with the argv `words` is known to change nothing.
+/// Returns true if the command `argv` is known to change nothing.
 fn is_read_only(words: &[String]) -> bool {
     let words: Vec<&str> =
         words.iter().map(String::as_str).skip_while(|word| is_assignment(word)).collect();
@@ -383,8 +383,8 @@ fn is_assignment(word: &str) -> bool {
     })
 }
 
-/// Returns true if `words` start with one of the comma-separated `subcommands`. Options
-/// among the words are skipped unless that subcommand contains one.
+/// Returns true if `args` start with one of the comma-separated `subcommands`. Options among the
+/// arguments are skipped unless that subcommand contains one.
 fn starts_with_subcommand(words: &[&str], subcommands: &str) -> bool {
     subcommands.split(", ").any(|subcommand| {
         let wanted: Vec<&str> = subcommand.split(' ').collect();
@@ -396,7 +396,7 @@ fn starts_with_subcommand(words: &[&str], subcommands: &str) -> bool {
     })
 }
 
-/// Returns true if `words` contains one of the comma-separated `options`.
+/// Returns true if `args` contains one of the comma-separated `options`.
 fn has_any(words: &[&str], options: &str) -> bool {
     let matches_option = |word: &str, option: &str| {
         let short = option.strip_prefix('-').filter(|letter| letter.len() == 1);

@@ -94,7 +94,7 @@ impl Host {
 
     /// Runs the script with the content hash `blob`: writes it to a private directory, runs it with
     /// `arguments` (through `interpreter`, if given), and removes it. The change is recorded as
-    /// `script NAME`. Like `execute`, returns `None` in a plan.
+    /// `script NAME`. Like `run_and_record`, returns `None` in a plan.
     pub fn execute_script(
         &mut self,
         name: &str,

@@ -67,9 +67,9 @@ impl Host {
         self.run_program_with_libraries(program, &[], supports_check_mode)
     }
 
-    /// Like `run_program`, for a Python module whose libraries are given by digest, starting with
-    /// the one that contains `ansible.module_utils`. They are cached on this host, and the module
-    /// runs in a fork of a warm interpreter if possible.
+    /// Like `run_external_module`, for a Python module whose libraries are given by digest,
+    /// starting with the one that contains `ansible.module_utils`. They are cached on this host,
+    /// and the module runs in a fork of a warm interpreter if possible.
     pub fn run_program_with_libraries(
         &mut self,
         program: &Program<'_>,

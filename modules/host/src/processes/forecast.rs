@@ -57,16 +57,17 @@ impl Host {
         }
     }
 
-    /// Records the change that an external module reports, as `record_reported` does. In a plan,
-    /// it also influences later calls that name the same resource or, if the change has no name,
-    /// use the same module.
+    /// Records the change that an external module reports, as `record_reported_change` does. In a
+    /// plan, it also influences later calls that name the same resource or, if the change has no
+    /// name, use the same module.
     pub fn record_module_change(&mut self, module: &str, change: Change) {
         let subject = if change.name.is_empty() { module } else { change.name.as_str() };
         self.set_planned_state(REPORTED_KIND, subject, Value::Bool(true));
         self.record_reported(module, change);
     }
 
-    /// Returns an external module's file. A drift check reads the copy that `keep_for_drift` made.
+    /// Returns an external module's file. A drift check reads the copy that
+    /// `cache_for_drift_checks` made.
     ///
     /// # Errors
     /// The controller cannot send it. In a drift check, the result is unknown if there is no copy.

@@ -55,8 +55,8 @@ pub struct Ended {
 }
 
 impl Host {
-    /// Runs a program on a terminal and answers its prompts. Records a change as [`Host::execute`]
-    /// does. Returns `None` in a plan.
+    /// Runs a program on a terminal and answers its prompts. Records a change as
+    /// [`Host::run_and_record`] does. Returns `None` in a plan.
     ///
     /// # Errors
     /// Fails if the program cannot be started, or a prompt appears more often than it has
@@ -122,7 +122,8 @@ fn open_terminal(echo: bool) -> rustix::io::Result<(OwnedFd, OwnedFd)> {
 }
 
 /// Reads the child's output from the terminal master `master` and answers its prompts until it
-/// exits, killing it on timeout. Fails if a prompt has no response left.
+/// exits. If the prompt timeout (`patience`) or the task's timeout expires, kills it and sets
+/// `late` in the result. Fails if a prompt has no response left.
 fn answer_prompts(
     child: &mut Child,
     dialogue: &Dialogue,

@@ -31,8 +31,9 @@ pub fn cached_support(digests: &[String]) -> String {
     format!("{CACHED_PREFIX}{}", digests.join(","))
 }
 
-/// Returns the digests in a `_support` argument from [`cached_support`]. Returns `None` for a plain
-/// digest, which names one archive with everything, for a new interpreter.
+/// Returns the digests in a `_support` argument from [`encode_cached_libraries`]. Returns `None`
+/// for a plain digest, which names a single archive with all libraries, to be loaded by a new
+/// interpreter.
 pub fn cached_libraries(support: &str) -> Option<Vec<&str>> {
     Some(support.strip_prefix(CACHED_PREFIX)?.split(',').collect())
 }

@@ -49,8 +49,8 @@ impl Host {
         Ok(output)
     }
 
-    /// Runs a command, and warns if its output was truncated. In a plan, the result is unknown if
-    /// an earlier task has yet to create the working directory.
+    /// Runs a command, and warns if its output was truncated (`cut`). In a plan, the result is
+    /// unknown if an earlier task has yet to create the working directory.
     fn run(&mut self, command: &Command) -> Result<Output, ModuleError> {
         self.require_program(command)?;
         if let Some(directory) =
@@ -191,8 +191,8 @@ impl Host {
     }
 
     /// Runs a modifying command whose change the caller records. A plan does not run it and returns
-    /// `None`. Unlike with `execute`, nothing becomes unknown, because the caller updates the
-    /// overlay itself.
+    /// `None`. Unlike with `run_and_record`, nothing becomes unknown, because the caller updates
+    /// the overlay itself.
     pub fn perform(&mut self, command: &Command) -> Result<Option<Output>, ModuleError> {
         if !self.live {
             return Ok(None);

@@ -25,7 +25,7 @@ pub struct Polling {
 
 impl Host {
     /// Polls `check` until it returns a value, and returns `None` on timeout. A plan checks only
-    /// once; `what` completes its message "not known before …".
+    /// once; `condition` completes its message "not known before …".
     ///
     /// # Errors
     /// Returns any error from `check`. In a plan, returns `ModuleError::Unknown` if the condition
@@ -75,8 +75,8 @@ impl Host {
         Ok(found.map(|address| address.ip().to_canonical()).collect())
     }
 
-    /// Connects over TCP and reads what the server sends unprompted, until `enough` accepts it, the
-    /// connection closes or `timeout` expires. Returns `None` if it cannot connect.
+    /// Connects over TCP and reads what the server sends unprompted, until `is_complete` accepts
+    /// it, the connection closes or `timeout` expires. Returns `None` if it cannot connect.
     pub fn read_tcp_banner(
         &mut self,
         address: &str,

@@ -427,8 +427,8 @@ fn pending_rollback(id: &str) -> Option<std::path::PathBuf> {
 }
 
 /// Returns true if the changes that the partial rollback `id` undoes may be why the controller is
-/// silent. Firewall rules take effect at once, so a later message from the controller clears them.
-/// Configuration files may be applied by any later command.
+/// silent. Firewall rules take effect at once, so a later message from the controller rules them
+/// out. Configuration files may be applied by any later command.
 fn may_have_cut_connection(id: &str) -> bool {
     let Some(directory) = pending_rollback(id) else { return false };
     let has_later_heartbeat =

@@ -101,7 +101,7 @@ fn is_delivery_stalled(find: impl Fn(&str) -> Option<Delivery>) -> Option<bool> 
 
 /// Returns shell commands that exit unless the connection is cut, for a session that is ending.
 /// sshd forwards no probe then, but it sends the exit status once this process is gone. The
-/// commands check that those packets stay unacknowledged, like `delivery_in`.
+/// commands check that those packets stay unacknowledged, like `delivery_state_by_ports`.
 pub(super) fn exit_unless_connection_cut() -> Option<String> {
     let SshConnection { client_port, server_port } = ssh_connection()?;
     let (hex, nonzero) = ("[0-9A-F]*", "0*[1-9A-F]");

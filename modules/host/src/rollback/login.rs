@@ -75,8 +75,8 @@ pub(super) fn bus_agent() -> Option<u32> {
     inherited_variable("ENGINE_BUS_AGENT=")?.parse().ok()
 }
 
-/// Like `variable_of`, for this process or, since `sudo` removes variables, the nearest ancestor
-/// that has it.
+/// Like `process_env_var`, for this process or, since `sudo` removes variables, the nearest
+/// ancestor that has it.
 fn inherited_variable(prefix: &str) -> Option<String> {
     let own_pid = std::process::id();
     std::iter::once(own_pid).chain(ancestors(own_pid)).find_map(|id| variable_of(id, prefix))

@@ -19,10 +19,12 @@ pub(super) enum RollbackPhase {
     Firewall,
 }
 
-/// One rollback step.
+/// One rollback step. Steps are stored on hosts as JSON, so the field names cannot change.
 #[derive(Debug, Clone, PartialEq, Serialize, Deserialize)]
 pub(super) struct RollbackStep {
+    /// The phase in which the step runs.
     pub(super) turn: RollbackPhase,
+    /// The shell command that undoes the change.
     pub(super) line: String,
     /// The resource's kind and name.
     pub(super) what: String,

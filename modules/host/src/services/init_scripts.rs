@@ -173,7 +173,7 @@ impl Host {
         Ok(())
     }
 
-    /// Runs a modifyingcommand, except in a plan, and fails with the message `error_context` if it
+    /// Runs a modifying command, except in a plan, and fails with the message `error_context` if it
     /// does not succeed.
     fn run_service_command(
         &mut self,

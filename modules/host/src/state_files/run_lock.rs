@@ -27,20 +27,24 @@ pub use crate::compat::state_files_run_lock::*;
 /// [`protocol::messages::LOCK_HEARTBEAT_INTERVAL`].
 const HEARTBEAT_TIMEOUT_SECS: u64 = 60;
 
-/// A process that holds the lock.
+/// A process that holds the lock. Holders are stored in `lock.json`, so the field names cannot
+/// change.
 #[derive(Debug, Clone, PartialEq, Serialize, Deserialize)]
 struct LockHolder {
+    /// The run that the process belongs to.
     claim: RunIdentity,
+    /// The PID.
     process: u32,
     /// The process's start time in ticks since boot, because PIDs are reused.
     began: u64,
+    /// The kernel's boot ID; empty if it could not be read.
     boot: String,
     /// The time of the run's last heartbeat, in seconds since boot. Older versions send no
     /// heartbeats.
     #[serde(default = "never_expires")]
     heard: u64,
-    /// The program that is left to finish although its run is gone, or that outlives its agent if
-    /// the agent is killed.
+    /// The uninterruptible program that keeps the lock held until it finishes, even if its run is
+    /// gone or its agent is killed.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     doing: Option<String>,
     /// The PID of the agent that started that program; 0 for agents themselves.
@@ -91,7 +95,8 @@ fn lock_file_path() -> Option<PathBuf> {
     store::volatile_state_file_path("lock.json")
 }
 
-/// Takes the lock for a run until [`release`], unless another run holds it.
+/// Takes the lock for a run until [`release`]. If another run holds it, the answer names that run
+/// and any program that it is finishing (`doing`). An error is returned in `trouble`.
 pub fn take(claim: &RunIdentity) -> LockAnswer {
     match lock_file_path()
         .map_or(Ok(None), |file| acquire_in(&file, claim, Processes(Path::new(PROC_PATH))))
@@ -178,9 +183,9 @@ pub(crate) fn now() -> u64 {
     rustix::time::clock_gettime(rustix::time::ClockId::Monotonic).tv_sec.unsigned_abs()
 }
 
-/// Kills a lock holder that has had no heartbeat for `HEARTBEAT_TIMEOUT_SECS` seconds, and returns
-/// true if it did. A holder with a running child is spared, because its controller may only be
-/// suspended.
+/// Kills a lock holder whose last heartbeat (`heard`) is over `HEARTBEAT_TIMEOUT_SECS` seconds old,
+/// and returns true if it did. A holder with a running child is spared, because its controller may
+/// only be suspended.
 fn kill_if_stale(holder: &LockHolder, processes: Processes<'_>) -> bool {
     let stale_pid = to_pid(holder.process).filter(|_| {
         holder.process != std::process::id()

@@ -85,7 +85,7 @@ pub fn take_notices() -> Vec<String> {
     std::mem::take(&mut *NOTICES.lock().unwrap_or_else(PoisonError::into_inner))
 }
 
-/// The marker in the names of files that were set aside.
+/// The marker in the names of files that `rename_as_damaged` has renamed.
 pub(crate) const DAMAGED: &str = ".damaged-";
 
 /// Renames an unreadable state file to `NAME.damaged-TIME`, and queues a notice with the reason
@@ -122,11 +122,11 @@ where
     rewrite(file, update, is_empty, true)
 }
 
-/// Edits a JSON state file as `change` does, but without syncing; for state that means nothing
-/// after a reboot.
+/// Edits a JSON state file as `edit` does, but without syncing; for state that means nothing after
+/// a reboot.
 ///
 /// # Errors
-/// As for [`change`].
+/// As for [`edit`].
 pub(crate) fn change_volatile<T>(
     file: &Path,
     update: impl FnOnce(&mut T),

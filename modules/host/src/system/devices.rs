@@ -109,7 +109,8 @@ pub fn is_table(signature: &str) -> bool {
     PARTITION_TABLE_SIGNATURES.contains(&signature)
 }
 
-/// Describes libblkid signatures in words, for messages.
+/// Describes libblkid signatures in words, for messages and changes. Saved plans store the wording
+/// as an attribute value.
 pub fn described(signatures: &[String]) -> String {
     let word = |signature: &String| match signature.as_str() {
         table if is_table(table) => format!("a table of partitions ({table})"),

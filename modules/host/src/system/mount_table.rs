@@ -80,8 +80,8 @@ pub(crate) fn unescaped(raw: &[u8]) -> Vec<u8> {
 }
 
 impl Host {
-    /// Returns the mount points at or below `at`, which must contain no links, including those that
-    /// this plan would mount.
+    /// Returns the mount points at or below `root`, which must contain no links, including those
+    /// that this plan would mount.
     pub fn mounts_within(&mut self, at: &Path) -> Vec<PathBuf> {
         let mut found: Vec<PathBuf> = mount_points()
             .into_iter()

@@ -41,7 +41,7 @@ pub struct Mounted {
 
 /// One line of fstab.
 #[derive(Debug, Clone, PartialEq, Eq)]
-#[expect(missing_docs, reason = "the words are those of fstab(5)")]
+#[expect(missing_docs, reason = "the field names are those of fstab(5)")]
 pub struct Line {
     pub source: String,
     pub path: String,
@@ -467,7 +467,7 @@ impl Mounts<'_> {
         self.host.replace_directory(path, Some(cause.as_str()).filter(|_| !is_empty))
     }
 
-    /// Runs a modifyingcommand, except in a plan, and fails with the message `error_context` if it
+    /// Runs a modifying command, except in a plan, and fails with the message `error_context` if it
     /// does not succeed.
     pub(super) fn run_mount_command(
         &mut self,

@@ -50,7 +50,8 @@ impl Host {
         }
         let assumption_count = self.assumption_count();
         match observe(self) {
-            // The program that reports the setting may still be installed, along with a value.
+            // An earlier task may yet install the program that reports the setting, and set a value
+            // too.
             Err(ModuleError::Unknown(why)) if assumption_count.is_some() => Ok(Value::unknown(why)),
             Ok(_) if self.assumption_count() != assumption_count => {
                 Ok(Value::unknown(format!("the {} {}", setting.kind, setting.name)))
@@ -144,8 +145,7 @@ impl Host {
     }
 
     /// Records the changes of several resources and runs the one command that makes them all;
-    /// returns `None` in a plan. Each step is a name with its
-    /// value before and after.
+    /// returns `None` in a plan. Each step is a name with its value before and after.
     ///
     /// # Errors
     /// The command fails.
@@ -186,8 +186,9 @@ impl Host {
         }
     }
 
-    /// Fails if the plan is running the module on assumptions and the command's program is not
-    /// installed; the error is `Unknown` if an earlier task may install it.
+    /// Fails if the command's program is not installed, but only within `with_assumption`, where a
+    /// plan assumes the effects of earlier tasks. The error is `Unknown` if an earlier task may
+    /// install the program.
     pub fn require_program(&mut self, command: &Command) -> Result<(), ModuleError> {
         let program = command.argv.first().map_or("", String::as_str);
         if !self.is_guessing() || program.contains('/') || self.finds_program(program) {
@@ -207,8 +208,8 @@ impl Host {
         }
     }
 
-    /// Returns true if the host has a program. If the module is running on assumptions, a program
-    /// that an earlier task may install also counts.
+    /// Returns true if the host has a program. Within `with_assumption`, a program that an earlier
+    /// task of the plan may install also counts.
     pub fn has_program(&self, program: &str) -> bool {
         self.finds_program(program)
             || self.is_guessing()

@@ -20,7 +20,8 @@ pub(super) fn refuse_unknown(
     Ok(())
 }
 
-/// Returns the error for the first undeclared suboption under `path`.
+/// Returns the error for the first undeclared suboption under `path`, with Ansible's wording in
+/// `familiar`.
 fn find_unknown_option(
     module: &str,
     path: &str,

@@ -17,7 +17,7 @@ pub struct PathNames {
     pub homes: Vec<(String, String)>,
 }
 
-/// Restores the previous names on drop, even after a panic.
+/// Restores the previous context on drop, even after a panic.
 struct RestoreGuard(PathNames);
 
 impl Drop for RestoreGuard {

@@ -1,6 +1,6 @@
 //! Suggests corrections for mistyped names.
 
-/// Returns the name in `known` that is closest to `misspelled`, if any is close enough.
+/// Returns the name in `candidates` that is closest to `misspelled`, if any is close enough.
 pub fn nearest<'a>(misspelled: &str, known: impl IntoIterator<Item = &'a str>) -> Option<&'a str> {
     let with_distance = |name: &'a str| {
         Some((distance_up_to(1 + name.len().max(misspelled.len()) / 4, misspelled, name)?, name))

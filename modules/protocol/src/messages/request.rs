@@ -83,8 +83,8 @@ pub struct Request {
     /// not journalled.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub step: Option<Box<Step>>,
-    /// In a plan: set if [`crate::value::GAP`] replaces some values in the arguments, and describes
-    /// what they depend on.
+    /// In a plan: set if [`crate::value::UNKNOWN_PLACEHOLDER`] replaces some values in the
+    /// arguments, and describes what they depend on.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub gaps: Option<String>,
     /// The redacted form of the text that the task writes, if that text contains secrets.
@@ -163,6 +163,7 @@ pub struct Undo {
     pub packages: bool,
     /// The resources that another project or host still declares, each with that owner.
     pub others: Vec<(Resource, String)>,
-    /// If true, drift is only introduced, to test whether it is repaired.
+    /// If true, the task is not undone. Instead, drift is injected into its resources, to test
+    /// whether the task repairs it.
     pub disturbs: bool,
 }

@@ -98,8 +98,8 @@ pub(crate) const NO_COMMAND: &str = "one of the following is required: _raw_para
 pub(crate) const WARN_REMOVED_MESSAGE: &str =
     "the argument `warn` has no effect any more: leave it out";
 
-/// Returns the argv to run, from `argv`, `cmd` or the free-form line, and the same as the return
-/// value `cmd`.
+/// Returns the argv to run, from `argv`, `cmd` or the free-form line, and a copy of it for the
+/// return value `cmd`.
 fn resolve_argv(args: &Args) -> Result<(Vec<String>, Value), ModuleError> {
     let argv = match (&args.argv, args.cmd.as_ref().or(args.raw_line())) {
         (Some(_), Some(_)) => {
@@ -341,7 +341,7 @@ fn deferred_outcome(cmd: Value) -> Outcome {
 }
 
 /// Replaces the result of a command that a plan has run with an unknown one, because the apply may
-/// get another.
+/// get a different result.
 pub fn unknown_result(result: Result<Outcome, ModuleError>) -> Outcome {
     let returns = match result {
         Ok(outcome) => outcome.returns,

@@ -99,8 +99,8 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
     }
 }
 
-/// Compiles one entry of `responses`: the prompt's regular expression `prompt_regex`, with one
-/// answer for every time or a list of answers to give in turn.
+/// Compiles one entry of `responses`: the prompt's regular expression, with either one answer that
+/// is used every time or a list of answers that are used in order.
 fn compile_response(prompt_regex: &str, answer: &Value) -> Result<Question, ModuleError> {
     let pattern = Pattern::new(prompt_regex, Flags { dotall: true, ..Flags::default() })
         .map_err(ModuleError::failed)?;

@@ -31,7 +31,7 @@ contract::arguments! {
         module: String,
         /// The module's arguments.
         arguments: Map = Map::default(),
-        /// The SHA-256 of the module's file. Set by `engine`.
+        /// The digest of the module's file. Set by `engine`.
         _blob: Option<String>,
         /// How the module receives its arguments. Set by `engine`.
         _kind: Kind = Kind::Json,
@@ -116,8 +116,9 @@ fn unknown_outcome() -> Outcome {
     ["changed", "msg"].iter().fold(Outcome::new(), |outcome, name| outcome.with_unknown(name))
 }
 
-/// Returns true if a drift check may run the module again, which requires storing its arguments on
-/// the host.
+/// Returns true if a drift check may run the module again. It must be a Python module (`Packed`)
+/// that supports check mode (`_aware`), and its arguments, which are stored on the host, must not
+/// be secret.
 fn is_repeatable(args: &Args, source: &[u8]) -> bool {
     let source = String::from_utf8_lossy(source);
     args._aware
@@ -126,15 +127,16 @@ fn is_repeatable(args: &Args, source: &[u8]) -> bool {
         && !may_have_secrets(&source, &args.arguments)
 }
 
-/// Runs the module in check mode, and records the change that it reports. Returns `None` if the
-/// module cannot predict what an apply would do.
+/// Runs the module in check mode, if it supports that (`_aware`), and records the change that it
+/// reports. Returns `None` if the module cannot predict what an apply would do.
 fn dry_run(
     args: &Args,
     host: &mut Host,
     program: &Program<'_>,
     libraries: &[&str],
 ) -> Result<Option<Outcome>, ModuleError> {
-    // Otherwise the user asked for check mode, in which an unsupported module skips itself:
+    // A plan (`_plans`) or a dry run within an apply needs a prediction. If the user asked for
+    // check mode instead, an unsupported module skips itself:
     // <https://docs.ansible.com/ansible/latest/playbook_guide/playbooks_checkmode.html>
     let is_prediction =
         args._plans || args.arguments.get("_ansible_check_mode") == Some(&Value::Bool(false));

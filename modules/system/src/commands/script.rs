@@ -13,7 +13,7 @@ arguments! {
         _raw_params: Option<String>,
         /// The script and its arguments.
         cmd: Option<String>,
-        /// The SHA-256 of the script's content. Set by `engine`.
+        /// The digest of the script's content. Set by `engine`.
         _blob: Option<String>,
         /// The script's file name. Set by `engine`.
         _source_name: Option<String>,

@@ -17,7 +17,8 @@ pub(super) fn owns_files(module: &str) -> bool {
     )
 }
 
-/// Returns true if the module's file was recorded as created whenever a task changed it.
+/// Returns true if the module manages only part of a file. Format 1 recorded such a file as created
+/// whenever a task changed it.
 pub(super) fn adds_parts(module: &str) -> bool {
     matches!(
         module,
@@ -31,7 +32,8 @@ pub(super) fn adds_parts(module: &str) -> bool {
     )
 }
 
-/// Returns true if the module's tasks may create paths for an account or a part of a file.
+/// Returns true if the module's tasks may create paths as a side effect, such as a user's home
+/// directory or the file that holds a managed line.
 pub(super) fn writes_companion_files(module: &str) -> bool {
     adds_parts(module) || matches!(module, "ini_file" | "sysctl" | "user" | "yum_repository")
 }

@@ -70,8 +70,8 @@ pub(in crate::packages) const STATUS: &str = "/var/lib/dpkg/status";
 
 impl Packages<'_> {
     /// Runs `apt-get update`, with retries, unless the lists are newer than `valid_for` seconds.
-    /// Returns true if it ran or, in a plan, would run. `record` reports the update as a change,
-    /// for tasks that request nothing else.
+    /// Returns true if it ran or, in a plan, would run. `report_change` reports the update as a
+    /// change, for tasks that request nothing else.
     pub fn fetch_lists(
         &mut self,
         valid_for: u64,
@@ -387,6 +387,7 @@ impl Packages<'_> {
             .collect()
     }
 
+    /// Builds a non-interactive apt-get command with untranslated output.
     fn apt_get(&self, options: &AptOptions, args: &[&str]) -> Command {
         let mut argv: Vec<String> = ["apt-get", "-y", "-q"].map(String::from).to_vec();
         argv.extend(["-o".into(), format!("DPkg::Lock::Timeout={}", options.lock_timeout)]);

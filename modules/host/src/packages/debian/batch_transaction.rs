@@ -1,4 +1,5 @@
-//! One apt transaction for the packages of several tasks, and each task's share of it.
+//! One apt transaction for the packages of several tasks. A task's *share* is the part of the
+//! transaction that apt would perform for that task alone.
 //!
 //! apt reports which packages are installed and removed, but not why. The reasons are derived from
 //! the packages' relationships. If apt might have decided differently for one task alone, that task
@@ -52,7 +53,7 @@ struct AffectedPackage {
     lines: Vec<String>,
 }
 
-/// The indexes in [`BatchTransaction::affected`] of one task's packages.
+/// A set of indexes in [`BatchTransaction::affected`], such as one task's share.
 pub(super) type Share = BTreeSet<usize>;
 
 /// Returns true for a bare package name, without a version, architecture or pattern (Debian Policy
@@ -148,8 +149,8 @@ impl BatchTransaction {
         }
     }
 
-    /// Disables sharing if one of apt's steps has no known reason, because no task would report
-    /// that step.
+    /// Empties the transaction if one of apt's steps has no known reason, because no task would
+    /// report that step. Each task is then simulated separately.
     fn discard_if_unexplained(&mut self) {
         let requested = self
             .requested

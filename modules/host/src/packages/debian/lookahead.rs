@@ -27,7 +27,7 @@ pub(crate) struct BatchSimulation {
     held: HashSet<String>,
     /// The number of packages that apt reports as not upgraded.
     not_upgraded: usize,
-    /// The number of tasks that have used a share of this simulation; `None` if it includes no
+    /// The number of tasks whose steps were derived from this simulation; `None` if it includes no
     /// guessed packages.
     use_count: Option<usize>,
     pub(super) transaction: BatchTransaction,

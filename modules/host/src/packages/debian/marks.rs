@@ -90,9 +90,9 @@ impl Packages<'_> {
     }
 
     /// Returns apt's `extended_states` after the earlier tasks of a plan; `None` if they mark
-    /// nothing. Unless the status passed to apt `is_complete`, no new package is marked as
-    /// automatic, because `autoremove` would remove the dependencies of a package that the status
-    /// omits.
+    /// nothing. `is_complete` means that the status passed to apt includes every planned package.
+    /// Otherwise no new package is marked as automatic, because `autoremove` would remove the
+    /// dependencies of a package that the status omits.
     pub(super) fn planned_marks(
         &mut self,
         installed: &Installed,

@@ -4,8 +4,8 @@
 use super::CommandEffects;
 use std::path::Path;
 
-/// Predicts what a `docker`, `podman` or `nerdctl` command may create on the host. `words` are its
-/// arguments, `working_dir` its working directory.
+/// Predicts what a `docker`, `podman` or `nerdctl` command with these arguments may create on the
+/// host. Each may create objects that are not files (`others`), such as containers.
 pub(super) fn predict_effects(words: &[&str], working_dir: &Path) -> CommandEffects {
     let mut effects = CommandEffects { others: true, ..CommandEffects::default() };
     let mut verbs = words.iter().copied().filter(|word| !word.starts_with('-'));

@@ -129,7 +129,7 @@ fn write_archive(directory: &Path, content: &[u8]) -> io::Result<PathBuf> {
     Ok(archive)
 }
 
-/// Removes the libraries that no agent has used for `MAX_UNUSED`.
+/// Removes the libraries that no agent has used for `MAX_UNUSED_AGE`.
 fn remove_unused(root: &Path) {
     for entry in fs::read_dir(root).into_iter().flatten().flatten() {
         let is_digest = entry.file_name().to_str().is_some_and(|name| {

@@ -456,7 +456,7 @@ impl Units<'_> {
             .into()
     }
 
-    /// Runs a modifying`systemctl` command, except in a plan, and fails with the message
+    /// Runs a modifying `systemctl` command, except in a plan, and fails with the message
     /// `error_context` if it does not succeed.
     fn run_change(&mut self, words: &[&str], error_context: &str) -> Result<(), ModuleError> {
         match self.systemctl_perform(words)? {
@@ -471,7 +471,7 @@ impl Units<'_> {
         self.host.query(&command)
     }
 
-    /// Runs a modifying`systemctl` command and returns its output, whatever the exit code; `None`
+    /// Runs a modifying `systemctl` command and returns its output, whatever the exit code; `None`
     /// in a plan.
     fn systemctl_perform(&mut self, words: &[&str]) -> Result<Option<Output>, ModuleError> {
         if let Some(unit) =

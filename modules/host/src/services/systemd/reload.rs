@@ -201,7 +201,7 @@ struct ChangeSearch {
 }
 
 impl ChangeSearch {
-    /// Returns true if a directory and everything below it was last changed before `self.time`.
+    /// Returns true if a directory and everything below it was last changed before `self.cutoff`.
     /// Links are followed.
     fn is_older(&mut self, directory: &Path) -> bool {
         let Ok(opened) = open(CWD, directory) else { return false };
@@ -210,7 +210,7 @@ impl ChangeSearch {
     }
 
     /// Returns true if everything in an open directory, recursively, was last changed before
-    /// `self.time`.
+    /// `self.cutoff`.
     fn are_entries_older(&mut self, directory: OwnedFd, depth: u32) -> bool {
         let Ok(mut listing) = Dir::new(directory) else { return false };
         let entries = listing.by_ref().filter(|entry| {
@@ -225,7 +225,7 @@ impl ChangeSearch {
     }
 
     /// Returns true if a directory entry or its link target, and everything below it, was last
-    /// changed before `self.time`. Returns false if the search limits are hit. It takes an open
+    /// changed before `self.cutoff`. Returns false if the search limits are hit. It takes an open
     /// directory so that paths are not resolved from the root each time.
     ///
     /// A link's own time is ignored: a link can only be replaced, which changes its directory.

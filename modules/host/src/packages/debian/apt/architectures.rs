@@ -42,8 +42,8 @@ impl Packages<'_> {
     }
 
     /// Returns those of a task's ledger `resources` that may refer to a foreign-architecture
-    /// package. Version 0.1.0 recorded `libc6` as created when it had installed `libc6:i386`, so a
-    /// removal by that name would remove the host's native library.
+    /// package. Version 0.1.0 recorded `libc6` as created (`made`) when it had installed
+    /// `libc6:i386`, so a removal by that name would remove the host's native library.
     pub fn of_unclear_architecture<'r>(&mut self, resources: &'r [Resource]) -> Vec<&'r Resource> {
         let Ok(installed) = self.dpkg() else { return Vec::new() };
         let find = |name: &str| resources.iter().find(|resource| resource.name == name);

@@ -12,7 +12,7 @@ use crate::packages::debian::control::Dependency;
 use protocol::outcome::ModuleError;
 use std::collections::{BTreeSet, HashMap};
 
-/// What the package lists offer for a name.
+/// The packages that apt could install to satisfy a name.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub(super) enum Offer {
     Nothing,
@@ -44,8 +44,8 @@ fn parse_offers(apt_output: &str) -> HashMap<String, Offer> {
 }
 
 impl BatchTransaction {
-    /// Returns apt's default choice for an unsatisfied dependency: the offer for the first
-    /// alternative that has one. `None` if it was not looked up.
+    /// Returns apt's default choice for an unsatisfied dependency: the candidates of the first
+    /// alternative that has any. `None` if they were not looked up.
     fn default_offer(&self, dependency: &Dependency) -> Option<Offer> {
         for relation in &dependency.any {
             match self
@@ -82,9 +82,9 @@ impl BatchTransaction {
             })
     }
 
-    /// Returns true if a task that requests `task_packages` has this `share` regardless of the
-    /// other packages in the batch. `is_done` identifies the packages that earlier tasks have
-    /// processed.
+    /// Returns true if a task that requests `task_packages` affects exactly the packages in
+    /// `share`, regardless of the other packages in the batch. `is_done` identifies the packages
+    /// that earlier tasks have processed.
     pub(in crate::packages::debian) fn is_share_independent(
         &self,
         task_packages: &[&str],
@@ -143,7 +143,7 @@ impl BatchTransaction {
 }
 
 impl Packages<'_> {
-    /// Looks up the offers for the names in the transaction's unresolved dependencies.
+    /// Looks up the candidates for the names in the transaction's unresolved dependencies.
     pub(in crate::packages::debian) fn load_offers(
         &mut self,
         batch: &mut BatchTransaction,
