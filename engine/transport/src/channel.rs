@@ -142,7 +142,7 @@ impl Tail {
     }
 
     /// Waits until `needle` has appeared `occurrences` times in the stream. Never returns if the
-    /// stream ends or outgrows `TAIL` first: prompts come early.
+    /// stream ends or outgrows `STDERR_TAIL_BYTES` first, because prompts appear early.
     pub async fn wait_for_text(&self, needle: &str, occurrences: usize) {
         let mut updates = self.updates.clone();
         loop {

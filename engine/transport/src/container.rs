@@ -146,10 +146,10 @@ impl ContainerConnection {
             "kubectl" => {
                 if let Some(option_name) = find_credential_option(option)? {
                     let error = Diagnostic::input(format!(
-                        "the connection `kubectl` takes no `{option_name}`: all users of this machine could read it"
+                        "the `kubectl` connection does not accept `{option_name}`: all users of this machine could read it"
                     ));
                     return Err(Box::new(error.hint(
-                        "write it into a kubeconfig, and name that in `ansible_kubectl_kubeconfig`",
+                        "put it in a kubeconfig, and set `ansible_kubectl_kubeconfig` to that file",
                     )));
                 }
                 match option("kubeconfig")? {

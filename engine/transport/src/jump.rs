@@ -36,7 +36,7 @@ struct Jump {
 
 impl Jump {
     /// Finds the jump host in ssh's arguments (`-J`, `ProxyJump`, `ProxyCommand`). Returns `None`
-    /// if there is none, or if it is no plain `ssh -W` whose connection can be shared.
+    /// if there is none, or if it is not a plain `ssh -W` whose connection can be shared.
     fn find(args: &[String], client: &str) -> Option<Jump> {
         let config_file =
             options(args).find(|(option, ..)| *option == 'F').map(|(_, file, _)| file);

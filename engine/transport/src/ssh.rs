@@ -44,7 +44,7 @@ pub struct Master {
     client: Arc<str>,
     /// True if the master was already running.
     pub(crate) reused: bool,
-    /// Whether a session has been opened over it since.
+    /// True once this process has opened a channel over the master.
     has_opened_channel: Arc<AtomicBool>,
 }
 
@@ -316,7 +316,7 @@ impl Master {
         self.send_control("exit").await;
     }
 
-    /// Sends the master a control command (`ssh -O <what>`) and removes its socket.
+    /// Sends the master a control command (`ssh -O COMMAND`) and removes its socket.
     async fn send_control(&self, control_command: &str) {
         let mut command = tokio::process::Command::new(&*self.client);
         command.arg("-S").arg(&self.socket).args(["-O", control_command, "--", &self.ssh.address]);

@@ -24,7 +24,7 @@ const KNOWN_ERRORS: &[(&str, &str, &[&str])] = &[
         "Host key verification failed",
         "the host key of HOST is not known",
         &[
-            "log in once by `ssh`, which shows the fingerprint of the key, or accept the key unverified (insecure): `ssh-keyscan ADDRESS >> KNOWN`",
+            "log in once with `ssh`, which shows the key's fingerprint, or accept the key unverified (insecure): `ssh-keyscan ADDRESS >> KNOWN`",
             "or set `ansible_host_key_checking: false` for short-lived hosts",
         ],
     ),
@@ -62,7 +62,7 @@ const KNOWN_ERRORS: &[(&str, &str, &[&str])] = &[
     ),
     (
         "not accessible: No such file",
-        "HOST refused the login, and a private key named for it does not exist",
+        "HOST refused the login, and a private key configured for it does not exist",
         &["check `ansible_ssh_private_key_file`, `--private-key` and ~/.ssh/config"],
     ),
     (
@@ -90,15 +90,15 @@ const KNOWN_ERRORS: &[(&str, &str, &[&str])] = &[
         "Not allowed at this time",
         "HOST temporarily refuses this machine after failed logins",
         &[
-            "wait a minute before the next try",
-            "PerSourcePenaltyExemptList in its sshd_config can name this machine's address",
+            "wait a minute before trying again",
+            "to exempt this machine, add its address to PerSourcePenaltyExemptList in the host's sshd_config",
         ],
     ),
     (
         "_exchange_identification",
         "HOST closed the connection before a login",
         &[
-            "too many connections at once, or failed logins before (PerSourcePenalties)? Check its sshd log; wait a minute and try again",
+            "too many connections at once, or earlier failed logins (PerSourcePenalties)? Check its sshd log; wait a minute and try again",
         ],
     ),
     ("Connection closed by", "HOST closed the connection", &["check the host's sshd log"]),

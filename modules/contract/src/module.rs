@@ -20,8 +20,8 @@ pub struct Module {
     pub aliases: &'static [&'static str],
     /// Its description in Markdown. The first sentence is the summary.
     pub doc: &'static str,
-    /// The arguments of example tasks, each a JSON object. The laws that every module must obey are
-    /// tested with them.
+    /// The arguments of example tasks, each a JSON object. The tests that apply to every module run
+    /// with them.
     pub examples: &'static [&'static str],
     /// What it may observe and change, which determines where the task graph needs barriers.
     pub effects: Effects,
@@ -39,8 +39,8 @@ pub struct Module {
 
 impl Module {
     /// Calls `attempt`, which runs this module once. If a plan cannot know the current state, calls
-    /// it again on the assumption that the module declares. A failure that earlier tasks may prevent
-    /// becomes `Unknown`.
+    /// it again under the assumption that the module's `foresight` allows, such as that the
+    /// resource does not exist. A failure that earlier tasks may prevent becomes `Unknown`.
     pub fn run_with_guesses(
         &self,
         host: &mut Host,
@@ -123,8 +123,8 @@ pub fn read<A: Arguments>(
     Ok(args)
 }
 
-/// Parses a task's arguments like `read`, and also requires at least one of `one_of`; an explicit
-/// `null` counts as given.
+/// Parses a task's arguments like `parse_arguments`, and also requires at least one of `one_of`; an
+/// explicit `null` counts as given.
 ///
 /// # Errors
 /// Returns the first error in the arguments.

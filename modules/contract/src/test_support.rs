@@ -57,7 +57,7 @@ impl Bench {
             result.as_ref().is_ok_and(|outcome| outcome.returns.contains_key("ansible_facts"));
         assert!(
             !returns_facts || module.tells_facts,
-            "{} declares that it returns facts",
+            "{} returns facts, so it must declare `tells_facts`",
             module.name
         );
         ModuleRunResult { result, changes: self.host.finish() }
@@ -131,14 +131,14 @@ impl Bench {
         let planned_outcome = plan.result.expect("the plan succeeds");
         assert_eq!(self.tree(), before, "a plan changes nothing");
         let (outcome, changes) = self.apply(module, args.clone());
-        assert_eq!(plan.changes, changes, "the plan is what happens");
+        assert_eq!(plan.changes, changes, "the plan must match the apply");
         let mismatches =
             otherwise(&planned_outcome.returns.into(), &outcome.returns.clone().into(), "");
         let result_mismatches = if compares_result { mismatches } else { Vec::new() };
         assert_eq!(
             result_mismatches,
             Vec::<String>::new(),
-            "`{}`: a plan's result holds what the apply's does, or leaves it open: {args}",
+            "`{}`: each planned return value must match the applied one or be unknown: {args}",
             module.name
         );
         let (_, second_changes) = self.apply(module, args);
@@ -177,7 +177,7 @@ pub fn otherwise(planned: &Value, applied: &Value, path: &str) -> Vec<String> {
                     otherwise(planned, applied, &format!("{path}.{name}"))
                 }
                 (None, _) => vec![format!("{path}.{name} is missing")],
-                (_, None) => vec![format!("{path}.{name} is not there after all")],
+                (_, None) => vec![format!("{path}.{name} is in the plan but not in the apply")],
             };
             names.flat_map(each).collect()
         }

@@ -421,7 +421,7 @@ impl ControllerSession {
         ));
         let exit_code = tokio::select! {
             code = ending => Some(code),
-            // A dead host produces no output at all.
+            // Give up if the host stops responding before the command's first output.
             () = async { tokio::select! { () = transport.silence() => {} () = output_seen.notified() => std::future::pending().await } } => None,
             () = self.tunnel.wait_closed() => None,
         };
@@ -435,7 +435,7 @@ impl ControllerSession {
                 self.send_to_controller(&FromWorker::OutputEnd { channel, stream }).await;
             }
         }
-        // A background process that it left behind may still be writing.
+        // A background process that the command left behind may still be writing.
         let _ = (output.await, errors.await);
         lock(&self.channels).remove(&channel);
     }
@@ -460,7 +460,7 @@ impl ControllerSession {
     }
 
     /// Writes the controller's input to a program's stdin, granting flow-control credit for each
-    /// piece, and closes it at the end.
+    /// chunk, and closes stdin at the end.
     async fn write(
         self: Arc<Self>,
         channel: u32,

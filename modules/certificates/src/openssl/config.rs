@@ -249,7 +249,7 @@ fn key_usage_name(word: &str) -> String {
 }
 
 /// Converts an extended key usage such as `TLS Web Server Authentication` to openssl's short name,
-/// `serverAuth`; other words stay as they are.
+/// `serverAuth`; other names are unchanged.
 fn extended_key_usage_name(word: &str) -> &str {
     match word {
         "TLS Web Server Authentication" => "serverAuth",

@@ -396,8 +396,8 @@ fn algorithm(kind: &str, digest: &str) -> Result<Vec<u8>, ModuleError> {
     Ok(constructed(SEQUENCE, [oid, null_parameters]))
 }
 
-/// Builds the CRL entry for one revoked certificate (RFC 5280, section 5.3). `at` is its index, for
-/// messages; relative dates count from `now`.
+/// Builds the CRL entry for one revoked certificate (RFC 5280, section 5.3). `index` is its
+/// position in `revoked_certificates`, for messages. Relative dates count from `now`.
 fn entry(
     args: &Args,
     revoked: &Revoked,

@@ -254,7 +254,7 @@ pub(super) fn is_equivalent(
         && text(existing.to_vec(), host)?.is_some())
 }
 
-/// Extensions that a description fully represents in fields of their own.
+/// OIDs of the extensions that a parsed CSR already has dedicated fields for.
 const PARSED_EXTENSIONS: [&str; 8] = [
     "1.3.6.1.5.5.7.1.24",
     "2.5.29.14",

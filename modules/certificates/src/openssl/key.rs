@@ -182,8 +182,8 @@ impl KeyAction {
     }
 }
 
-/// Decides whether the existing key `existing` is kept, converted or regenerated. Fails if it is
-/// unreadable or does not match and `regenerate` forbids replacing it.
+/// Decides whether the `existing` key is kept, converted or regenerated. Fails if it is unreadable
+/// or does not match, and `regenerate` forbids replacing it.
 pub(super) fn choose_action(
     args: &Args,
     existing: Option<&[u8]>,

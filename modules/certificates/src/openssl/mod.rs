@@ -44,8 +44,8 @@ struct Key<'a> {
 }
 
 impl Key<'_> {
-    /// Returns the private key from its file or inline content, still encrypted if it is, after
-    /// checking the passphrase.
+    /// Checks the passphrase, then returns the private key from its file or inline content. The key
+    /// is not decrypted.
     fn read(&self, host: &mut Host) -> Result<Vec<u8>, ModuleError> {
         let key = match (self.path, self.content) {
             (Some(_), Some(_)) => {
@@ -185,8 +185,8 @@ fn converge_generated_file(
     Ok(host.with_copy(outcome, backup_path))
 }
 
-/// Removes a file for `state: absent`, after a backup if asked. Returns `outcome` with `filename`
-/// and the backup's name added, and with the return value that `content` names set to null.
+/// Removes a file for `state: absent`, after a backup if requested. Returns `outcome` with
+/// `filename` and the backup's name added, and with the return value `content_key` set to null.
 fn remove_output_file(
     path: &Path,
     outcome: Outcome,

@@ -64,7 +64,7 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
 /// Parses a certificate in PEM or DER into the return values of `x509_certificate_info`.
 ///
 /// # Errors
-/// [`Unreadable::Other`], if the input is not a certificate.
+/// [`ParseError::Other`], if the input is not a certificate.
 pub fn describe(given: &[u8]) -> Result<Description, Unreadable> {
     let der = decoded(given, &["CERTIFICATE", "X509 CERTIFICATE", "TRUSTED CERTIFICATE"]);
     der.as_deref().and_then(read).ok_or(Unreadable::Other("a certificate"))
@@ -120,7 +120,7 @@ fn format_timestamp(seconds: i64) -> String {
 /// absolute form. `now` is in seconds since 1970.
 ///
 /// # Errors
-/// [`Unreadable::Time`], if the text has neither form.
+/// [`ParseError::Time`], if the text has neither form.
 pub(crate) fn resolve_time(text: &str, now: i64) -> Result<String, Unreadable> {
     let invalid_time = || Unreadable::Time(text.to_string());
     let Some((sign, rest)) = text

@@ -59,10 +59,11 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
     }))
 }
 
-/// Parses a certificate revocation list into return values; `entries` adds `revoked_certificates`.
+/// Parses a certificate revocation list into return values; `include_entries` adds
+/// `revoked_certificates`.
 ///
 /// # Errors
-/// [`Unreadable::Other`], if the input is not a CRL.
+/// [`ParseError::Other`], if the input is not a CRL.
 pub fn describe(given: &[u8], entries: bool) -> Result<Description, Unreadable> {
     let base64_decoded = STANDARD.decode(
         given.iter().copied().filter(|byte| !byte.is_ascii_whitespace()).collect::<Vec<u8>>(),
@@ -80,8 +81,8 @@ pub fn describe(given: &[u8], entries: bool) -> Result<Description, Unreadable> 
         .collect())
 }
 
-/// Parses a CRL in DER into return values; `entries` adds `revoked_certificates`. Returns `None` if
-/// it is malformed.
+/// Parses a CRL in DER into return values; `include_entries` adds `revoked_certificates`. Returns
+/// `None` if it is malformed.
 fn describe_der(der: &[u8], entries: bool) -> Option<Description> {
     let mut reader = DerReader(der).next()?.children().take_if(SEQUENCE)?.children();
     reader.take_if(INTEGER);

@@ -51,7 +51,7 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
 /// Parses a certificate signing request in PEM or DER into the return values of `openssl_csr_info`.
 ///
 /// # Errors
-/// [`Unreadable::Other`], if the input is not a CSR.
+/// [`ParseError::Other`], if the input is not a CSR.
 pub fn describe(given: &[u8]) -> Result<Description, Unreadable> {
     let der = decoded(given, &["CERTIFICATE REQUEST", "NEW CERTIFICATE REQUEST"]);
     der.as_deref().and_then(read).ok_or(Unreadable::Other("a certificate signing request"))

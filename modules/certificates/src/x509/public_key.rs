@@ -36,7 +36,7 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
 /// `fingerprints`.
 ///
 /// # Errors
-/// [`Unreadable::Other`], if the input is not a public key.
+/// [`ParseError::Other`], if the input is not a public key.
 pub fn describe(given: &[u8]) -> Result<Description, Unreadable> {
     let der = decoded(given, &["PUBLIC KEY"]);
     let key = der

@@ -119,7 +119,7 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
         ));
     }
     if args.docker_cli.is_none() && !host.has_program("docker") {
-        return Err(host.missing_program("docker", "install Docker's command line"));
+        return Err(host.missing_program("docker", "install the Docker CLI"));
     }
     let project = Project::open(args, host)?;
     // The ledger holds the project as a whole, since a run lists only the parts that it changes.
@@ -255,7 +255,8 @@ fn may_get_new_images(args: &Args, model: &Json, host: &mut Host) -> bool {
         || !host.planned_resources("image").is_empty()
 }
 
-/// Lets later tasks of the plan allow for the project's containers and the files that they create.
+/// Records in the overlay that the project changes, so that later tasks of the plan expect that its
+/// containers, and files that they create, may exist.
 fn mark_as_changed(project: &str, host: &mut Host) {
     host.set_planned_state(PROJECT_KIND, project, Value::Bool(true));
     for effects in [PossibleEffects::Other, PossibleEffects::Started] {
@@ -263,7 +264,7 @@ fn mark_as_changed(project: &str, host: &mut Host) {
     }
 }
 
-/// Returns the error for a result that is known only after apply.
+/// Marks the project as changed, and returns the error for a result that is known only after apply.
 fn unknown(project: &str, why: &str, host: &mut Host) -> ModuleError {
     mark_as_changed(project, host);
     ModuleError::Unknown(why.to_owned())

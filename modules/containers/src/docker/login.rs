@@ -161,8 +161,8 @@ fn store_or_erase_login(
     Ok(())
 }
 
-/// Returns the path of Docker's client configuration: `given`, else `$DOCKER_CONFIG/config.json`,
-/// else `~/.docker/config.json`.
+/// Returns the path of Docker's client configuration: `explicit_path`, else
+/// `$DOCKER_CONFIG/config.json`, else `~/.docker/config.json`.
 pub(crate) fn config_file(host: &Host, given: Option<&str>) -> PathBuf {
     let path_from_env = || {
         host.variable("DOCKER_CONFIG")

@@ -129,7 +129,7 @@ impl Api {
         self.deleted_definitions.borrow_mut().push(definition.clone());
     }
 
-    /// Returns true if `mark_definition_deleted` recorded the deletion of this kind's
+    /// Returns true if `mark_crd_deleted` recorded the deletion of this kind's
     /// CustomResourceDefinition.
     pub(super) fn is_definition_deleted(&self, api_version: &str, kind: &str) -> bool {
         self.deleted_definitions
@@ -369,7 +369,7 @@ impl Api {
         Some(format!("{}: {}", last["reason"].as_str()?, last["message"].as_str()?))
     }
 
-    /// Deletes an object; one that is already gone is no error. In a plan, sends nothing.
+    /// Deletes an object, and succeeds if it is already gone. In a plan, sends nothing.
     pub(crate) fn remove(
         &self,
         object: &Object,

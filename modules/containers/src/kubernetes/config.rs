@@ -269,7 +269,7 @@ impl ConnectionArgs<'_> {
             given || variable(&format!("PROXY_HEADERS_{}", name.to_uppercase()), host).is_some()
         };
         if has_proxy_header("basic_auth") || has_proxy_header("proxy_basic_auth") {
-            let failure = Failure::new("k8s: logins in `proxy_headers` are not supported");
+            let failure = Failure::new("k8s: credentials in `proxy_headers` are not supported");
             return Err(failure
                 .hint("put the credentials in the URL: `proxy: http://USER:PASSWORD@HOST:PORT`")
                 .into());

@@ -241,7 +241,8 @@ fn object(
     Ok(Some(Object { kind, namespace, name }))
 }
 
-/// Declares an object absent whose kind no longer exists.
+/// Records in the ledger that the task declares an object absent, if the object's kind no longer
+/// exists.
 fn declare_absent(args: &Args, definition: &Json, api: &Api, host: &mut Host) {
     let metadata = &definition["metadata"];
     if let (Some(kind), Some(name)) = (

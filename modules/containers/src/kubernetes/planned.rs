@@ -30,7 +30,8 @@ fn overlay_key(kind: &Kind, api: &Api) -> String {
     format!("{}/{} of {}", kind.api_version, kind.kind, api.url())
 }
 
-/// Converts what `record` stored back into the object's live and planned state.
+/// Converts what `record` stored back into the object's live state (`there`) and planned state
+/// (`now`).
 fn read(stored: &Value) -> PlannedObject {
     let stored = stored.revealed().to_json();
     PlannedObject { live_object: stored["there"].clone(), planned_state: stored["now"].clone() }

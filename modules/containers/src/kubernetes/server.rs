@@ -53,7 +53,7 @@ impl Server {
     }
 }
 
-/// Reads one HTTP request, records it in `seen`, and answers it from the store.
+/// Reads one HTTP request, records it in `requests`, and responds from the store.
 fn serve(stream: TcpStream, store: &mut Store, seen: &Mutex<Vec<String>>) -> std::io::Result<()> {
     let mut reader = BufReader::new(stream.try_clone()?);
     let (mut first, mut line, mut length, mut media) =

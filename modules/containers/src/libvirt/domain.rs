@@ -139,8 +139,8 @@ fn state(object_kind: &ObjectKind<'_>, host: &mut Host, name: &str) -> Result<St
     })
 }
 
-/// Starts, resumes, pauses, shuts down or destroys the machine to reach the wanted state, unless it
-/// is in it.
+/// Starts, resumes, pauses, shuts down or destroys the machine, unless it is already in the wanted
+/// state.
 fn set_power_state(
     object_kind: &ObjectKind<'_>,
     host: &mut Host,
@@ -265,6 +265,7 @@ fn run_command(
     Ok([(Value::str(verb.word()), answer)].into_iter().collect())
 }
 
+/// Returns one machine's entry for `command: info`: its state, memory, CPUs and autostart setting.
 fn info(object_kind: &ObjectKind<'_>, host: &mut Host, name: &str) -> Result<Value, ModuleError> {
     let (state, known) = (state(object_kind, host, name)?, object_kind.info(host, name)?);
     let text = object_kind
@@ -373,7 +374,7 @@ fn define(object_kind: &ObjectKind<'_>, host: &mut Host, args: &Args) -> Result<
     };
     if args.mutate_flags.iter().any(|flag| *flag != Mutation::Uuid) {
         return Err(Failure::new("mutate_flags: only ADD_UUID is supported")
-            .hint("write the addresses of its interfaces into the XML")
+            .hint("set the MAC addresses of the interfaces in the XML")
             .into());
     }
     let mut tree = read(xml)?;

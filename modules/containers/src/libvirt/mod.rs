@@ -200,7 +200,8 @@ impl ObjectKind<'_> {
         Ok(true)
     }
 
-    /// Starts the object if `active`, otherwise stops it, unless it is already so.
+    /// Starts the object if `active`, otherwise stops it. Does nothing if it is already in that
+    /// state.
     pub(crate) fn set_active(
         &self,
         host: &mut Host,

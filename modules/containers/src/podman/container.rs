@@ -467,7 +467,7 @@ fn command_words(module_args: &Own) -> Vec<String> {
     }
 }
 
-/// Returns the container's desired state as a map to compare with that of `observe`: options,
+/// Returns the container's desired state as a map to compare with that of `current_state`: options,
 /// image, command, `env`, `running` and `name`.
 fn desired_state(args: &Args, running: bool) -> Value {
     let mut map =

@@ -38,9 +38,9 @@ pub(super) struct Source<'a> {
 }
 
 impl Source<'_> {
-    /// Generates the systemd units, writes them to the directory `path` of `given` if set, and
-    /// returns their contents by name. Returns `None` if `planned`, that is, if a plan has yet to
-    /// create or change the container or pod.
+    /// Generates the systemd units, writes them to the directory in the suboption `path` if it is
+    /// set, and returns their contents by name. Returns `None` if `is_pending`, that is, if a plan
+    /// has yet to create or change the container or pod.
     pub(super) fn generate(
         &self,
         given: &Map,

@@ -38,13 +38,13 @@ arguments! {
         cas: Option<String>,
         /// A number to store along with the key.
         flags: Option<String>,
-        /// The datacenter, if it is not the agent's own.
+        /// The datacenter, if it is not the Consul agent's own.
         datacenter: Option<String>,
         /// The ACL token to authenticate with.
         token: Option<String>,
-        /// The agent's host.
+        /// The Consul agent's host.
         host: String = "localhost".to_string(),
-        /// The agent's port.
+        /// The Consul agent's port.
         port: u16 = 8500,
         /// `http` or `https`.
         scheme: String = "http".to_string(),

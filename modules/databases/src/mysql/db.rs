@@ -275,8 +275,9 @@ fn dump(
     run_dump_or_import(args, "dump", &script, target, &program, client, host, executed)
 }
 
-/// Records a dump or import (`operation`) and runs it: the shell `script` gets `target` as `$0` and
-/// `program`, with the login, as its arguments. An import first checks that the dump is complete.
+/// Records a dump or import (`operation`) and runs it. The shell `script` receives `target` as
+/// `$0`, and `client_argv` plus the login's option file as its arguments. An import first checks
+/// that the dump is complete.
 #[expect(clippy::too_many_arguments, reason = "shared by dump and import")]
 fn run_dump_or_import(
     args: &Args,

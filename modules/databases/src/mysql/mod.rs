@@ -89,6 +89,7 @@ impl Login {
                 version: String::new(),
                 is_pending: false,
             };
+            // The password may contain the placeholder for a value that is known only after apply.
             let version_output = match client.options.contains(GAP) {
                 true => Err(ModuleError::Unknown("the login password".into())),
                 false => client.query("SELECT VERSION() AS v", None, host),
@@ -104,6 +105,7 @@ impl Login {
                 return Ok(Client { is_pending: true, ..client });
             }
             if output.success() {
+                // `first` holds the statements that start each session.
                 client.session_setup = self.first.clone();
                 client.version =
                     tables(&output.text()).first().and_then(Table::single).unwrap_or_default();

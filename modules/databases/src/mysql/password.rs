@@ -26,7 +26,7 @@ struct DesiredAuth {
     auth_methods: Vec<AuthMethod>,
 }
 
-/// Adds to `steps` the `CREATE USER` for a new account, or the `ALTER USER` if an existing one's
+/// Adds to `update` the `CREATE USER` for a new account, or the `ALTER USER` if an existing one's
 /// password or plugin has to change.
 pub(super) fn add_authentication(
     args: &Args,
@@ -102,7 +102,7 @@ fn is_up_to_date(args: &Args, current: &[AuthMethod], wanted: &DesiredAuth) -> b
         return current.iter().any(matches_method);
     }
     match (current.first(), wanted.auth_methods.first()) {
-        // Without the expected stored credential, only the plugin could check for a match.
+        // If the expected stored credential cannot be computed, assume that it differs.
         (Some(current), Some(wanted)) => {
             current.0 == wanted.0
                 && wanted.1.as_ref().is_some_and(|stored_credential| {
@@ -135,8 +135,8 @@ fn plugin_auth(args: &Args, plugin: &str, client: &Client) -> DesiredAuth {
 }
 
 /// Returns the `IDENTIFIED` clause and resulting methods for setting a password on MariaDB. From
-/// 10.4 on, methods without a password stay, as the host's root and the package's scripts log in by
-/// socket.
+/// 10.4 on, passwordless methods are kept, because root and the package's maintenance scripts log
+/// in through the Unix socket.
 fn mariadb_auth(
     args: &Args,
     password: &str,

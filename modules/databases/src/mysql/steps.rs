@@ -112,7 +112,7 @@ fn map_value(map: Option<&BTreeMap<String, String>>) -> Value {
     map.map_or(Value::Null, |map| Value::map(map.iter().map(|(k, v)| (k, Value::str(v)))))
 }
 
-/// Adds to `steps` the `ALTER USER … WITH` for the resource limits that differ.
+/// Adds to `update` the `ALTER USER … WITH` for the resource limits that differ.
 fn add_resource_limits(
     args: &Args,
     account_sql: &str,
@@ -153,7 +153,7 @@ fn add_resource_limits(
     Ok(())
 }
 
-/// Adds to `steps` the REVOKE and GRANT statements that apply `priv`, honouring `append_privs` and
+/// Adds to `update` the REVOKE and GRANT statements that apply `priv`, honouring `append_privs` and
 /// `subtract_privs`.
 fn add_grants(
     args: &Args,
@@ -265,7 +265,7 @@ fn grants_value(grants: &Grants) -> Value {
     }))
 }
 
-/// Adds to `steps` the `ALTER USER … ATTRIBUTE` if the account's attributes differ. Fails on
+/// Adds to `update` the `ALTER USER … ATTRIBUTE` if the account's attributes differ. Fails on
 /// MariaDB, which has none.
 fn add_attributes(
     args: &Args,

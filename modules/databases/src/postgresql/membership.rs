@@ -137,7 +137,7 @@ fn name(group: &str, member: &str) -> String {
 }
 
 /// Builds the return values, with `granted` and `revoked` members by group; with `exact`, only for
-/// groups that changed. Each step is a group, a member, and whether it was granted.
+/// groups that changed. Each change is a group, a member, and whether it was granted.
 fn build_outcome(
     args: &Args,
     outcome: Outcome,

@@ -42,7 +42,7 @@ pub struct Login {
     pub parameters: Map,
     /// The role to switch to after logging in.
     pub session_role: Option<String>,
-    /// If true, do not check `session_role` for SQL injection.
+    /// The task's `trust_input`. If true, do not check `session_role` for SQL injection.
     pub trusts: bool,
 }
 
@@ -80,6 +80,7 @@ impl Login {
         }
         let mut client = self.client(database);
         client.apply_environment(host);
+        // The password may contain the placeholder for a value that is known only after apply.
         let login_output = match self.password.contains(GAP) {
             true => Err(ModuleError::Unknown("the login password".into())),
             false => client.query("SHOW server_version_num;", host),

@@ -338,8 +338,9 @@ impl PrivilegeTask<'_> {
         })
     }
 
-    /// Returns the names of the task's objects that exist, the same quoted for statements, and
-    /// their current ACL entries.
+    /// Returns the names of the task's objects that exist, the same names quoted for statements
+    /// (the column `words`), and their current ACL entries. The column `passes` is the grant
+    /// option.
     fn read_acls(&self, host: &mut Host) -> Result<ObjectAcls, ModuleError> {
         let query = self.objects_query()?;
         let mut objects = self
@@ -587,6 +588,7 @@ impl PrivilegeTask<'_> {
     }
 }
 
+/// Converts the rows of an ACL query to entries. The column `passes` is the grant option.
 fn entries_of(rows: &[Json]) -> BTreeSet<AclEntry> {
     let text = |row: &Json, key: &str| row[key].as_str().unwrap_or_default().to_string();
     rows.iter()

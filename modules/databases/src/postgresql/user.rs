@@ -63,6 +63,7 @@ module! {
     ],
 }
 
+/// The keywords of `role_attr_flags`, each with its column in `pg_roles`.
 const FLAGS: &[(&str, &str)] = &[
     ("SUPERUSER", "rolsuper"),
     ("CREATEROLE", "rolcreaterole"),
@@ -259,14 +260,16 @@ fn role_query(args: &Args, client: &Client, host: &mut Host) -> Result<String, M
     ))
 }
 
+/// The statements that update a role, the fields that they change, and the resulting role.
 struct Steps {
     sql: Vec<String>,
     fields: Vec<(String, Value, Value)>,
     new_state: Json,
 }
 
-/// Works out, without running it, the SQL that turns the role `existing` into what the task wants,
-/// with the fields that differ and the resulting role.
+/// Computes, without running it, the SQL that turns the role `existing` into what the task wants,
+/// with the fields that differ and the resulting role. `existing` is a row of `role_query`, in
+/// which `expires_so` is true if the expiry already matches the task.
 fn plan_steps(args: &Args, flags: &[(&str, &str, bool)], existing: Option<&Json>) -> Steps {
     let name = identifier(&args.name);
     let mut steps = Steps {
@@ -355,7 +358,7 @@ fn plan_steps(args: &Args, flags: &[(&str, &str, bool)], existing: Option<&Json>
     steps
 }
 
-/// Adds to `steps` the `ALTER USER … SET` and `RESET` statements that apply `configuration`.
+/// Adds to `update` the `ALTER USER … SET` and `RESET` statements that apply `configuration`.
 fn add_configuration(args: &Args, name: &str, role_row: &Json, steps: &mut Steps) {
     let lines = role_row["config"].as_array().into_iter().flatten().filter_map(Json::as_str);
     let current: Vec<(String, String)> = lines

@@ -106,8 +106,8 @@ fn policy(pattern: &str, apply_to: &str, priority: &str, definition: Value) -> V
     )
 }
 
-/// Converts a policy as the broker lists it into the map that `policy` builds; its definition may
-/// be JSON within JSON.
+/// Converts a policy as the broker lists it into the map that `policy_value` builds. The listed
+/// definition may be a string that contains JSON.
 fn policy_from_listing(item: &Value) -> Value {
     let definition = match item.get("definition") {
         Some(Value::Str(inner)) => serde_json::from_str(inner)

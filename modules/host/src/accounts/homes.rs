@@ -34,7 +34,8 @@ impl Accounts<'_> {
             supposed: None,
         };
         if let Some(creator) = self.host.overlay().plausible_creator_of(&home).map(str::to_owned) {
-            // `useradd` does not modify a home directory that already exists.
+            // An earlier task may create the directory, and `useradd` does not modify an existing
+            // home. Its mode, owner and group are therefore only assumed.
             let assumed = Some(Supposed { by: creator, mode: true, owner: true, group: true });
             self.host.overlay().nodes.insert(home, Some(Node { supposed: assumed, ..node }));
             return Ok(());
@@ -135,8 +136,8 @@ impl Accounts<'_> {
         self.fill_home(&skeleton, &home, &owned)
     }
 
-    /// Recursively copies the skeleton directory `from` into `to`. `owned` supplies each entry's
-    /// owner and mode.
+    /// Recursively copies the skeleton directory `from` into `to`. `desired_for` supplies each
+    /// entry's owner and mode.
     fn fill_home(
         &mut self,
         from: &Path,

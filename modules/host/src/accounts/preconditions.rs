@@ -52,7 +52,7 @@ impl Accounts<'_> {
             group.name
         ));
         Err(self.host.failure_or_unknown(failure.hint(
-            "give the user another group or remove it first; `force: true` leaves it without one",
+            "first change the user's primary group or remove the user; `force: true` removes the group anyway",
         )))
     }
 

@@ -171,6 +171,8 @@ pub(crate) fn decrypt_to_pkcs8(
     Ok(output.require("openssl cannot read the key")?.stdout)
 }
 
+/// Returns true if the key type has a format of its own that predates PKCS #8, which openssl calls
+/// "traditional" and Ansible calls `pkcs1`.
 fn has_traditional_format(kind: Kind) -> bool {
     matches!(kind, Kind::Rsa | Kind::Dsa | Kind::Ecc)
 }

@@ -24,7 +24,7 @@ impl<'a> Compose<'a> {
         Compose { args, project }
     }
 
-    /// Returns the Docker CLI command with these words after the options that select the daemon.
+    /// Returns the Docker CLI command, with `subcommand` after the options that select the daemon.
     fn docker(&self, words: impl IntoIterator<Item = String>) -> Command {
         let args = self.args;
         let program = args.docker_cli.as_ref().map(|path| path.display().to_string());
@@ -49,7 +49,7 @@ impl<'a> Compose<'a> {
         Command { cwd: Some(self.project.directory.clone()), environment, ..Command::new(argv) }
     }
 
-    /// Returns the Compose command with these words after the options that select the project.
+    /// Returns the Compose command, with `subcommand` after the options that select the project.
     pub(super) fn command(&self, words: Vec<String>) -> Command {
         let Project { directory, name, files, env_files, .. } = self.project;
         let mut argv = vec!["compose".to_owned(), "--ansi=never".to_owned()];
@@ -115,8 +115,9 @@ impl<'a> Compose<'a> {
         })
     }
 
-    /// Adds to the change of a container how its image and environment differ from its service in
-    /// `model`. Values of variables are secret, because they may come from a file on the host.
+    /// Adds fields to a container's change that show how its image and environment differ from its
+    /// service in `model`. Environment values are secret, because they may come from a file on the
+    /// host.
     pub(super) fn describe(
         &self,
         change: &mut Change,

@@ -170,8 +170,9 @@ impl ContainerTask<'_> {
         Ok(())
     }
 
-    /// Starts, stops, pauses or unpauses a container to take it from `current_status` to `after`,
-    /// or only restarts it if `restart`. Returns true if it was started; a restart does not count.
+    /// Starts, stops, pauses or unpauses a container to take it from `current_status` to
+    /// `target_status`, or only restarts it if `restart`. Returns true if it was started; a restart
+    /// does not count.
     pub(super) fn transition(
         &self,
         id: &str,

@@ -54,8 +54,9 @@ impl ContainerTask<'_> {
         }
     }
 
-    /// Stops the old container and renames it aside, gives the new one (`id`) its name, brings that
-    /// to the status `after` and checks that it works. Returns true if it was started.
+    /// Stops the old container and gives it a temporary name. Then gives the new container (`id`)
+    /// the real name, moves it to `target_status` and checks that it works. Returns true if it was
+    /// started.
     fn switch_to_new(
         &self,
         old: &Json,
@@ -193,8 +194,8 @@ impl ContainerTask<'_> {
         }
     }
 
-    /// Rolls back a failed replacement, and returns the error `error` with a note on whether the
-    /// rollback worked.
+    /// Rolls back a failed replacement, and returns `error` with a note on whether the rollback
+    /// worked.
     fn restore(&self, old: &Json, error: ModuleError, host: &mut Host) -> ModuleError {
         let ModuleError::Failed(mut failure) = error else { return error };
         let name = &self.args.name;

@@ -75,8 +75,9 @@ pub(super) fn converge(given: &Args, host: &mut Host) -> Result<Outcome, ModuleE
 }
 
 impl ContainerTask<'_> {
-    /// Returns the container's inspection data, as it is or as this plan would have left it; null
-    /// if there is none. Also finds one that a killed replacement left renamed.
+    /// Returns the container's inspection data, including the changes of earlier tasks in a plan;
+    /// null if there is no container. Also finds the old container that an interrupted replacement
+    /// left under its temporary name.
     pub(super) fn inspect(&self, host: &mut Host) -> Result<Json, ModuleError> {
         let name = &self.args.name;
         let existing = match references::find(name, &self.engine, host)? {
@@ -513,8 +514,8 @@ fn predict_inspection(
     container
 }
 
-/// Predicts the `Mounts` of a container yet to be created, for those that share its volumes. New
-/// volumes have no name yet.
+/// Predicts the `Mounts` of a container that the plan creates, for other containers that share its
+/// volumes. New volumes have no name yet.
 fn predict_mounts(creation: &CreationInputs<'_>, image: &Json) -> Json {
     let carried_mounts = creation
         .carried_over

@@ -70,7 +70,7 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
     let unsupported_options = [
         ("secrets", args.secrets.is_some(), buildx_hint),
         ("outputs", args.outputs.is_some(), buildx_hint),
-        ("cli_context", args.cli_context.is_some(), "give `docker_host`"),
+        ("cli_context", args.cli_context.is_some(), "set `docker_host` instead"),
     ];
     if let Some((name, _, hint)) = unsupported_options.iter().find(|(_, given, _)| *given) {
         return Err(Failure::new(format!(

@@ -20,7 +20,7 @@ pub(super) struct Filters {
 }
 
 impl Filters {
-    /// Parses the filter option named `option`, rejecting filters not in `known`.
+    /// Parses the filter option named `option`, rejecting filters that are not in `supported`.
     /// `utc_offset_minutes` is the UTC offset for dates without a zone.
     pub(super) fn read(
         option: &str,

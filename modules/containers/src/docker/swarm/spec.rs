@@ -334,8 +334,8 @@ fn published_port_spec(map: &Map) -> Result<Json, ModuleError> {
     Ok(out)
 }
 
-/// Converts one entry of `networks` to a network attachment, looking up its ID, as services show no
-/// names.
+/// Converts one entry of `networks` to a network attachment. The network's ID is looked up, because
+/// Docker reports a service's networks by ID only.
 fn network(given: &Value, engine: &Engine, host: &mut Host) -> Result<Json, ModuleError> {
     let (name, map) = match given.as_map() {
         Some(map) => (

@@ -61,7 +61,7 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
         .as_ref()
         .map_or_else(|| "docker".to_string(), |path| path.display().to_string());
     if args.docker_cli.is_none() && !host.has_program("docker") {
-        return Err(host.missing_program("docker", "install Docker's command line"));
+        return Err(host.missing_program("docker", "install the Docker CLI"));
     }
     let mut engine = match &args.cli_context {
         Some(_) if args.docker_host.is_some() => {
@@ -216,8 +216,8 @@ fn deploy_command(
     Command { timeout: Some(Duration::from_secs(600)), ..Command::new(argv) }
 }
 
-/// Dry-runs `docker stack deploy` against a stand-in for the daemon, and returns the API requests
-/// by which it would change things.
+/// Dry-runs `docker stack deploy` through a proxy for the daemon, and returns the modifying API
+/// requests that the proxy intercepted.
 fn dry_run_deploy(
     args: &Args,
     program: &str,

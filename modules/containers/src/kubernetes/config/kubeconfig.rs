@@ -83,7 +83,7 @@ impl Kubeconfig {
         };
         let Some(name) = name.or_else(current) else {
             return Err(Failure::new("the kubeconfig has no current-context")
-                .hint("give `context`")
+                .hint("set `context`")
                 .into());
         };
         let context = self.entry("context", name, CONTEXT_FIELDS)?;
@@ -189,7 +189,7 @@ impl Entry {
             .map(|text| STANDARD.decode(text.split_whitespace().collect::<String>()));
         decoded
             .transpose()
-            .map_err(|_| self.invalid_field_error(field, "in Base64: it is not Base64"))
+            .map_err(|_| self.invalid_field_error(field, "valid Base64"))
     }
 }
 

@@ -8,8 +8,8 @@ use protocol::outcome::{ModuleError, Outcome};
 use protocol::value::Value;
 use serde_json::Value as Json;
 
-/// Inspects the named containers or images (`kind`), or all of them, and returns them as the return
-/// value `returns`. Missing ones are left out.
+/// Inspects the named containers or images (`kind`), or all of them, and returns them under
+/// `result_key`. Missing ones are left out.
 fn inspect_objects(
     program: &str,
     kind: &str,

@@ -17,7 +17,8 @@ const API_VERSIONS: [&str; 2] =
     ["client.authentication.k8s.io/v1", "client.authentication.k8s.io/v1beta1"];
 /// The name of the cluster extension that is passed to the plugin as `spec.cluster.config`.
 const CLUSTER_EXTENSION: &str = "client.authentication.k8s.io/exec";
-/// Ends a plugin that waits for a browser login, whose prompt the user cannot see.
+/// Time limit for a plugin, which may be waiting for a browser login whose prompt the user cannot
+/// see.
 const PLUGIN_TIMEOUT: Duration = Duration::from_secs(120);
 
 /// Runs the plugin of `user`, and adds the token or client certificate that it returns to `base`.
