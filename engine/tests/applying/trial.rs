@@ -45,12 +45,12 @@ fn test_command_checks_its_guarantees() {
     assert!(!path("out/a/conf").exists());
 
     let output = engine(0, &["test", "--yes", "--keep"]);
-    assert_eq!(output.matches("kept  ").count(), 3, "{output}");
+    assert_eq!(output.matches("passed  ").count(), 3, "{output}");
     assert!(output.contains("(10 resources)"), "{output}");
     assert_eq!(std::fs::read_to_string(path("out/a/conf/a")).unwrap(), "a\n");
 
     let output = engine(0, &["test", "--yes"]);
-    assert_eq!(output.matches("kept  ").count(), 4, "{output}");
+    assert_eq!(output.matches("passed  ").count(), 4, "{output}");
     let left: Vec<String> = std::fs::read_dir(path("out/a"))
         .unwrap()
         .map(|e| e.unwrap().file_name().into_string().unwrap())
@@ -64,7 +64,7 @@ fn test_command_checks_its_guarantees() {
     write("site.yaml", &SITE.replace("\n      args: {creates: \"{{ out }}/ran\"}", ""));
     let output = engine(3, &["test", "--yes"]);
     assert!(
-        output.contains("broken  a plan has nothing more to do") && output.contains("touch"),
+        output.contains("failed  a plan has nothing more to do") && output.contains("touch"),
         "{output}"
     );
 }

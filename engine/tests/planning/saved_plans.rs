@@ -243,7 +243,7 @@ fn changed_inputs_are_refused_before_any_change() {
     assert_snapshot!(site.engine(&["apply", "plan.json"]), @r"
     exit 5
     error: the plan `plan.json` is stale: its inputs have changed
-    note: `words` has changed since
+    note: `words` has changed since the plan was saved
     hint: plan again, and have it reviewed
     ");
     site.write("words", "one\n");

@@ -272,7 +272,7 @@ fn agent_serves_a_socket() {
     assert!(run.err.contains("is served by an agent, not a shell"), "{}", run.err);
     case.hosts.sh(0, "systemctl stop agent.socket; rm -f /srv/agent.sock");
     let run = case.apply(&inventory, tasks, &[]).expect(4);
-    assert!(run.err.contains("no agent answers for web1"), "{}", run.err);
+    assert!(run.err.contains("cannot connect to the agent for web1"), "{}", run.err);
 }
 
 /// A typical host setup: root creates the user who does the rest.

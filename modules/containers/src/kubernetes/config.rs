@@ -451,7 +451,7 @@ mod tests {
         assert!(refused("z").contains("no context named \"z\""), "{}", refused("z"));
         let broken = given("a: [", None).err().unwrap();
         assert!(broken.contains("/config: "), "{broken}");
-        assert!(given(&CONFIG.replace("Q0E=", "'%%'"), None).err().unwrap().contains("not Base64"));
+        assert!(given(&CONFIG.replace("Q0E=", "'%%'"), None).err().unwrap().contains("valid Base64"));
     }
 
     #[test]

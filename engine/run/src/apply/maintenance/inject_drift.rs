@@ -47,6 +47,7 @@ impl Run {
                             .map(Value::from_json)
                             .and_then(|args| args.as_map().cloned())
                             .unwrap_or_default();
+                        // With `disturbs`, the agent injects drift instead of pruning.
                         let undo = Undo {
                             task: task.clone(),
                             files: Vec::new(),

@@ -79,7 +79,7 @@ mod tests {
     fn planned_engine_has_only_default_networks() {
         assert_eq!(empty_engine_response("/containers/web/json").status, 404);
         assert_eq!(empty_engine_response("/networks/bridge").json()["Driver"], "bridge");
-        assert_eq!(empty_engine_response("/networks/web").message(), "there is nothing yet");
+        assert_eq!(empty_engine_response("/networks/web").message(), "no such object");
         assert_eq!(
             (
                 empty_engine_response("/services").status,

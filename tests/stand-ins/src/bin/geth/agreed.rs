@@ -210,9 +210,9 @@ mod tests {
             output(Change::Add { raft_id: 0, enode: there, learner: false }),
             "the address of 1 is the same: remove it first"
         );
-        assert_eq!(output(Change::Promote { raft_id: 1 }), "1 is no learner of the cluster");
+        assert_eq!(output(Change::Promote { raft_id: 1 }), "1 is not a learner in the cluster");
         assert_eq!(output(Change::Remove { raft_id: 7 }), "7 is not in the cluster");
-        assert_eq!(output(Change::Remove { raft_id: 1 }), "1 is the last one");
+        assert_eq!(output(Change::Remove { raft_id: 1 }), "1 is the last voter");
     }
 
     #[test]
